@@ -1,0 +1,14 @@
+# shellcheck shell=bash
+# Scripts that install programs for tests read this file.
+
+# Programs are installed once, into the user's cache folder, or into the folder in PENTAD_E2E_DEPS.
+deps=${PENTAD_E2E_DEPS:-${XDG_CACHE_HOME:-$HOME/.cache}/pentad/e2e}
+
+# need PACKAGE COMMAND... installs the Debian package, as root, if the command does not work. It writes only to the standard error.
+need() {
+	if ! "${@:2}" --version >/dev/null 2>&1 && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+		echo "installing $1"
+		apt-get install -y -q --no-install-recommends "$1" ||
+			{ apt-get update -q && apt-get install -y -q --no-install-recommends "$1"; } || true
+	fi >&2
+}
