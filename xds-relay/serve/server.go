@@ -55,7 +55,7 @@ func New(cfg Config) (*Server, error) {
 
 // Register adds the xDS services to a gRPC server, which must have been created with ServerOptions, or at least with Codec.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
-	discovery.RegisterAggregatedDiscoveryServiceServer(r, s)
+	RegisterServices(r, s)
 }
 
 // Run passes changes on until ctx ends. Then it refuses new streams, calls GoAway, and closes the present streams, spread over Drain,
