@@ -46,6 +46,11 @@ func FuzzFrame(f *testing.F) {
 		m := encode(&feedpb.SenderMessage{Message: &feedpb.SenderMessage_Frame{Frame: reset}})
 		f.Add(m, m)
 	}
+	// The first frame is refused, and the second moves the copy on over the next sub-stream.
+	f.Add(
+		encode(&feedpb.SenderMessage{Message: &feedpb.SenderMessage_Frame{Frame: &feedpb.Frame{Stream: 1, From: at(5), To: at(9), Commit: true}}}),
+		encode(&feedpb.SenderMessage{Message: &feedpb.SenderMessage_Frame{Frame: &feedpb.Frame{Stream: 2, To: at(9), Reset_: true, Commit: true}}}),
+	)
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		w := wire(t, Options{bucketRecords: 1})
 		l := w.to.Log("c/x")
@@ -69,11 +74,11 @@ func FuzzFrame(f *testing.F) {
 			}
 			held = l.Position()
 			consistent(t, l)
-		}
-		w.r.tick()
-		for m := w.r.next(); m != nil; m = w.r.next() {
-			if o := m.GetOpen(); o != nil && positionOf(o.GetHeld()) != l.Position() {
-				t.Fatalf("opens with %s, held %s", positionOf(o.GetHeld()), l.Position())
+			w.r.tick()
+			for m := w.r.next(); m != nil; m = w.r.next() {
+				if o := m.GetOpen(); o != nil && positionOf(o.GetHeld()) != l.Position() {
+					t.Fatalf("opens with %s, held %s", positionOf(o.GetHeld()), l.Position())
+				}
 			}
 		}
 	})
