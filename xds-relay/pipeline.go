@@ -20,10 +20,11 @@ import (
 // pipeline renders the catalog as resources for each class of data planes.
 type pipeline struct {
 	catalog *discovery.Reader
+	classes []class // the default first
 	log     *slog.Logger
 
 	mu sync.Mutex // guards the fields below, which the status page reads, too
-	// renditions contains the resources of all classes, with the default class first.
+	// renditions contains the resources of the default view, and then of the others that data planes have needed.
 	renditions []*rendition
 	// published contains the routing rules of the given version. news is closed when they change.
 	published *permitpb.RulesResponse
@@ -36,20 +37,18 @@ type pipeline struct {
 }
 
 func newPipeline(reader *discovery.Reader, served []class, log *slog.Logger) (*pipeline, error) {
-	p := &pipeline{catalog: reader, log: log, news: make(chan struct{}), later: make(chan struct{}, 1)}
-	for _, c := range served {
-		r, err := newRendition(c, feed.Options{Log: log})
-		if err != nil {
-			return nil, err
-		}
-		p.renditions = append(p.renditions, r)
+	usual, err := newRendition(served[0], feed.Options{Log: log})
+	if err != nil {
+		return nil, err
 	}
-	return p, nil
+	return &pipeline{
+		catalog: reader, classes: served, log: log, renditions: []*rendition{usual}, news: make(chan struct{}), later: make(chan struct{}, 1),
+	}, nil
 }
 
 func (p *pipeline) run(ctx context.Context) error { return p.catalog.Run(ctx, p.update) }
 
-// update renders the changes of the catalog for every class.
+// update renders the changes of the catalog for every view.
 func (p *pipeline) update(u discovery.Update) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -27,15 +27,15 @@ func run(t *testing.T, h *held) (*pipeline, *feed.Log) {
 	return p, p.renditions[0].resources
 }
 
-// runWith runs a pipeline in cluster hz-a-vm, for the default class and others.
-func runWith(t *testing.T, cfg discovery.Config, others ...class) *pipeline {
+// runWith runs a pipeline in cluster hz-a-vm.
+func runWith(t *testing.T, cfg discovery.Config) *pipeline {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cfg.Cluster, cfg.Log = "hz-a-vm", log
 	if cfg.SilentAfter == 0 {
 		cfg.SilentAfter = 400 * time.Millisecond
 	}
-	p, err := newPipeline(discovery.New(cfg), append(classes(process.Place{Region: "hangzhou", Center: "hz-a"}), others...), log)
+	p, err := newPipeline(discovery.New(cfg), classes(process.Place{Region: "hangzhou", Center: "hz-a"}), log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -89,12 +89,9 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if r.pipeline, err = newPipeline(reader, classes(config.Place), r.log); err != nil {
 		return nil, err
 	}
-	var views []serve.View
-	for _, rendition := range r.pipeline.renditions {
-		views = append(views, rendition.served())
-	}
 	r.xds, err = serve.New(serve.Config{
-		Name: config.Name, View: views[0], Views: views[1:], GoAway: func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
+		Name: config.Name, View: r.pipeline.renditions[0].served(), Choose: r.pipeline.choose,
+		GoAway: func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
 	})
 	if err != nil {
 		return nil, err

@@ -1,11 +1,15 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
+	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/discovery"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/process"
@@ -38,11 +42,18 @@ func classes(at process.Place) []class {
 	}
 }
 
-// rendition is a class with its resources. Only the pipeline uses the renderer.
+// maxForeign limits the views for data planes of other centers. Each costs about as much as the default view.
+const maxForeign = 8
+
+// rendition is a view with its resources. Only the pipeline uses the renderer.
 type rendition struct {
 	class
 	renderer  *render.Renderer
 	resources *feed.Log
+	// open returns the view for streams. The first call renders it. It is nil for the default view, which is always rendered.
+	open func() (*serve.View, error)
+	// missed contains the services that have changed while the view is rendered for the first time. Afterwards it is nil.
+	missed map[string]bool
 }
 
 func newRendition(c class, options feed.Options) (*rendition, error) {
@@ -53,12 +64,96 @@ func newRendition(c class, options feed.Options) (*rendition, error) {
 	return &rendition{class: c, renderer: renderer, resources: feed.NewLog(resourcesID, feed.Filter{}, options)}, nil
 }
 
+// choose returns the view for a data plane, or nil for the default. Data planes of other centers come here if their own relays are down,
+// and must still prefer the endpoints of their own center. A view is rendered from the time at which the first data plane needs it.
+func (p *pipeline) choose(n serve.Node) (*serve.View, error) {
+	own := p.classes[1+slices.IndexFunc(p.classes[1:], func(c class) bool { return c.takes(n) })]
+	wanted := own
+	if n.Center != own.view.Center {
+		p.catalog.Read(func(c *catalog.Catalog) {
+			if region, ok := c.Region(n.Center); ok {
+				wanted.view.Region, wanted.view.Center = region, n.Center
+			}
+		})
+	}
+	r, err := p.rendition(wanted)
+	if errors.Is(err, errTooManyViews) {
+		r, err = p.rendition(own) // its calls work, but take longer ways
+	}
+	if err != nil || r.open == nil {
+		return nil, err
+	}
+	return r.open()
+}
+
+var errTooManyViews = errors.New("too many views for other centers")
+
+// rendition returns the rendition of a class, which it adds if necessary.
+func (p *pipeline) rendition(c class) (*rendition, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	home, foreign := p.classes[0].view.Center, 0
+	for _, r := range p.renditions {
+		if r.view == c.view {
+			return r, nil
+		}
+		if r.view.Center != home {
+			foreign++
+		}
+	}
+	if c.view.Center != home && foreign >= maxForeign {
+		return nil, errTooManyViews
+	}
+	r, err := newRendition(c, feed.Options{Log: p.log})
+	if err != nil {
+		return nil, err
+	}
+	r.missed = map[string]bool{}
+	r.open = sync.OnceValues(func() (*serve.View, error) {
+		view := r.served()
+		if c.view.Center != home {
+			view.Class += " in " + c.view.Center
+		}
+		p.log.Info("rendering a view for its first data plane", "view", view.Class)
+		return &view, p.catchUp(r)
+	})
+	p.renditions = append(p.renditions, r)
+	return r, nil
+}
+
+// catchUp renders a new view. It holds no lock meanwhile, because the changes for other views must not wait.
+func (p *pipeline) catchUp(r *rendition) error {
+	var services catalog.Snapshot
+	p.catalog.Read(func(c *catalog.Catalog) { services = c.Snapshot() })
+	err := r.begin(services)
+	if err != nil {
+		return err
+	}
+	p.catalog.Read(func(c *catalog.Catalog) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		_, err = r.renderer.Update(c, slices.Sorted(maps.Keys(r.missed)), r.resources)
+		r.missed = nil
+	})
+	return err
+}
+
+// begin renders all services.
+func (r *rendition) begin(services render.Services) error {
+	incarnation := feed.NextIncarnation(time.Now().UnixMilli(), 0, r.resources.Highest().Incarnation, rand.Uint64())
+	_, err := r.renderer.Begin(services, incarnation, r.resources)
+	return err
+}
+
 // update renders the changes of the catalog, and everything the first time.
 func (r *rendition) update(u discovery.Update) (err error) {
 	switch {
+	case r.missed != nil:
+		for _, name := range u.Changed {
+			r.missed[name] = true
+		}
 	case u.First:
-		incarnation := feed.NextIncarnation(time.Now().UnixMilli(), 0, r.resources.Highest().Incarnation, rand.Uint64())
-		_, err = r.renderer.Begin(u.Catalog, incarnation, r.resources)
+		err = r.begin(u.Catalog)
 	case len(u.Changed) > 0:
 		_, err = r.renderer.Update(u.Catalog, u.Changed, r.resources)
 	}
@@ -67,6 +162,9 @@ func (r *rendition) update(u discovery.Update) (err error) {
 
 // problems lists services that can't be rendered, and those to which every call is refused.
 func (r *rendition) problems() (all []string) {
+	if r.missed != nil {
+		return nil // catchUp uses the renderer
+	}
 	for _, f := range slices.Concat(r.renderer.Failed(), r.renderer.Refused()) {
 		all = append(all, fmt.Sprintf("service %s: %v", f.Service, f.Err))
 	}
@@ -76,7 +174,7 @@ func (r *rendition) problems() (all []string) {
 // served returns the resources in the form that package serve needs.
 func (r *rendition) served() serve.View {
 	return serve.View{
-		Class: r.view.Class.String(), Takes: r.takes, Listeners: r.listeners, Resources: r.resources, Since: render.Since,
+		Class: r.view.Class.String(), Listeners: r.listeners, Resources: r.resources, Since: render.Since,
 		Clusters: render.Clusters,
 		OnDemand: body(func(typeURL, name string) (render.Resource, bool) { return render.OnDemand(typeURL, name, r.view) }),
 		Absent:   body(func(typeURL, name string) (render.Resource, bool) { return render.Absent(typeURL, name, r.view) }),

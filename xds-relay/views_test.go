@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"pentad.dev/pentad/federation/discovery"
+	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
@@ -47,24 +49,21 @@ func dial(t *testing.T, address string) *grpc.ClientConn {
 	return conn
 }
 
-// TestOneCatalogServesSeveralClassesOfDataPlanes uses data planes in Shanghai as the second class.
-func TestOneCatalogServesSeveralClassesOfDataPlanes(t *testing.T) {
+func TestDataPlanesOfAnotherCenterPreferTheirOwnEndpoints(t *testing.T) {
 	h := newHeld(t)
 	h.orders(t, "hz-a-vm", 1)
 	far := h.orders(t, "sh-a-vm", 2)
-	p := runWith(t, discovery.Config{Feeds: h, SilentAfter: time.Hour}, class{
-		view:  render.View{Class: render.ClassGRPC, Region: "shanghai", Center: "sh-a"},
-		takes: func(n serve.Node) bool { return n.Agent == "shanghai" },
-	})
-	last := p.renditions[len(p.renditions)-1]
-	ctx, _, conn := startServe(t, serve.Config{View: p.renditions[0].served(), Views: []serve.View{last.served()}})
-	first := func(agent string) string {
+	p := runWith(t, discovery.Config{Feeds: h, SilentAfter: time.Hour})
+	ctx, _, conn := startServe(t, serve.Config{View: p.renditions[0].served(), Choose: p.choose})
+	first := func(center string) string {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
 		stream, err := xds.NewAggregatedDiscoveryServiceClient(conn).StreamAggregatedResources(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := stream.Send(&xds.DiscoveryRequest{
-			Node: &corev3.Node{Id: agent, UserAgentName: agent}, TypeUrl: render.TypeEndpoint, ResourceNames: []string{"orders:grpc"},
+			Node: &corev3.Node{Locality: &corev3.Locality{Zone: center}}, TypeUrl: render.TypeEndpoint, ResourceNames: []string{"orders:grpc"},
 		}); err != nil && !errors.Is(err, io.EOF) { // EOF: the relay has refused the stream, and Recv says why
 			t.Fatal(err)
 		}
@@ -74,11 +73,34 @@ func TestOneCatalogServesSeveralClassesOfDataPlanes(t *testing.T) {
 		}
 		return portsOf(t, answer.GetResources()...)
 	}
-	eventually(t, "1/2", func() string { return first("gRPC Go") })
-	eventually(t, "2/1", func() string { return first("shanghai") })
+	eventually(t, "1/2", func() string { return first("hz-a") })
+	eventually(t, "1/2", func() string { return first("undeclared") })
+	eventually(t, "2/1", func() string { return first("sh-a") })
 
 	far.Resign()
 	h.orders(t, "sh-a-vm", 3)
-	eventually(t, "1/3", func() string { return first("gRPC Go") })
-	eventually(t, "3/1", func() string { return first("shanghai") })
+	eventually(t, "1/3", func() string { return first("hz-a") })
+	eventually(t, "3/1", func() string { return first("sh-a") })
+}
+
+func TestARelayRendersALimitedNumberOfViewsForOtherCenters(t *testing.T) {
+	h := newHeld(t)
+	for i := range maxForeign + 1 {
+		center := feed.Change{Kind: "Center", Key: fmt.Sprint("c", i), Value: []byte(`{"spec":{"region":"far"}}`)}
+		if _, err := intentLog(t, h).Commit(center); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p, _ := run(t, h)
+	eventually(t, "<nil>", func() string { return fmt.Sprint(p.catalog.Ready()) })
+	for i := range maxForeign + 1 {
+		want := fmt.Sprint("envoy in c", i)
+		if i == maxForeign {
+			want = "envoy"
+		}
+		view, err := p.choose(serve.Node{Agent: "envoy", Center: fmt.Sprint("c", i)})
+		if err != nil || view.Class != want {
+			t.Fatalf("got %+v, %v, want the view %q", view, err, want)
+		}
+	}
 }

@@ -50,6 +50,7 @@ Beside a "pentad sidecar", --sidecar /run/pentad/sidecar.sock replaces relays an
 		},
 	}
 	addBootstrapFlags(cmd, &config, &certificates)
+	cmd.Flags().StringArrayVar(&config.Fallback, "fallback", nil, "the `host:port` of a relay in another center, for the time in which none in --relay answers; may be repeated")
 	return cmd
 }
 

@@ -199,3 +199,30 @@ func (cl *cluster) touch(touched changes) {
 		}
 	}
 }
+
+// Snapshot contains the services of a catalog at one time, by name. It stays valid when the catalog changes.
+type Snapshot map[string]*Service
+
+// Snapshot returns the present services.
+func (c *Catalog) Snapshot() Snapshot {
+	all := Snapshot{}
+	for _, name := range c.Names() {
+		all[name], _ = c.Service(name)
+	}
+	return all
+}
+
+// Names returns the names of all services, sorted.
+func (s Snapshot) Names() []string { return slices.Sorted(maps.Keys(s)) }
+
+// Service returns a service, or false if there is none with this name.
+func (s Snapshot) Service(name string) (*Service, bool) { return s[name], s[name] != nil }
+
+// Region returns the region of a center, or false if the center is not declared.
+func (c *Catalog) Region(center string) (string, bool) {
+	declared := c.intent.centers[center].message
+	if declared == nil {
+		return "", false
+	}
+	return declared.Region, true
+}

@@ -24,6 +24,9 @@ type Config struct {
 	// Relays are the two or more relays of the center, nearest first. They are either IP addresses of one family with ports, or one
 	// host name with a port that has an address for each relay.
 	Relays []string
+	// Fallback are the relays of another center in the same network, in the same form as Relays. A gRPC client uses them if it needs a
+	// service while none of Relays answers (gRFC A71). It may be empty.
+	Fallback []string
 	// SingleRelay allows only one relay. While that is down, its data planes get no updates.
 	SingleRelay bool
 	// Certificates are the files of the data plane's identity. With nil, connections use plaintext.
@@ -58,7 +61,25 @@ func (c Config) Validate() error {
 		}
 	}
 	_, serverErrs := c.server()
-	return append(errs, serverErrs...).ToAggregate()
+	_, fallbackErrs := c.fallback()
+	return slices.Concat(errs, serverErrs, fallbackErrs).ToAggregate()
+}
+
+// fallback returns the URI of the relays in Fallback, which is empty if there are none.
+func (c Config) fallback() (string, field.ErrorList) {
+	path := field.NewPath("fallback")
+	switch {
+	case len(c.Fallback) == 0:
+		return "", nil
+	case c.Sidecar != "":
+		return "", field.ErrorList{field.Forbidden(path, "must not be set together with sidecar: add these relays to the sidecar's relays")}
+	}
+	for i, relay := range c.Fallback {
+		if slices.Contains(c.Relays, relay) {
+			return "", field.ErrorList{field.Invalid(path.Index(i), relay, "is also in relays: must be a relay of another center")}
+		}
+	}
+	return serverURI(path, c.Fallback, true)
 }
 
 // server returns the URI of the relays or of the sidecar.

@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 	"pentad.dev/pentad/xds-relay/bootstrap/ipv4"
 	"pentad.dev/pentad/xds-relay/render"
@@ -221,6 +222,27 @@ func TestClientStartsWhileTheFirstRelayIsDown(t *testing.T) {
 	c := config()
 	c.Relays = []string{one.address, two.address}
 	answers(t, client(t, c), "first", false)
+}
+
+func TestClientStartsAtAnotherCenterWhileItsOwnRelaysAreDown(t *testing.T) {
+	far := startRelay(t, begin(t, orders(t, backend(t, "first"))))
+	c := config()
+	c.Relays, c.Fallback = []string{loopback.Address(t), loopback.Address(t)}, []string{far.address}
+	answers(t, client(t, c), "first", true)
+}
+
+func TestWrongFallbackRelaysAreRefused(t *testing.T) {
+	for want, change := range map[string]func(*bootstrap.Config){
+		`fallback[0]: Invalid value: "far"`: func(c *bootstrap.Config) { c.Fallback = []string{"far"} },
+		"is also in relays":                 func(c *bootstrap.Config) { c.Fallback = c.Relays },
+		"the sidecar's relays":              func(c *bootstrap.Config) { c.Fallback, c.Relays, c.Sidecar = c.Relays, nil, "/run/s" },
+	} {
+		c := config()
+		change(&c)
+		if _, err := bootstrap.GRPC(c); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
 }
 
 // A certificate is checked against the address of the relay that was dialled, not against the list in the URI.

@@ -35,6 +35,10 @@ func GRPC(c Config) ([]byte, error) {
 		file.XDSServers[0].ChannelCreds = []grpcPlugin{{Type: "tls", Config: files}}
 		file.CertificateProviders = map[string]grpcProvider{provider: {PluginName: "file_watcher", Config: files}}
 	}
+	second := file.XDSServers[0]
+	if second.ServerURI, _ = c.fallback(); second.ServerURI != "" {
+		file.XDSServers = append(file.XDSServers, second)
+	}
 	b, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("bootstrap: %w", err)
@@ -42,7 +46,7 @@ func GRPC(c Config) ([]byte, error) {
 	return append(b, '\n'), nil
 }
 
-// The file, as gRFC A27, A36 and A65 define it.
+// The file, as gRFC A27, A36, A65 and A71 define it.
 type grpcFile struct {
 	XDSServers           []grpcServer            `json:"xds_servers"`
 	Node                 grpcNode                `json:"node"`

@@ -28,6 +28,12 @@ type Renderer struct {
 	failed map[string]Failure
 }
 
+// Services is a catalog, or a snapshot of it.
+type Services interface {
+	Names() []string
+	Service(name string) (*catalog.Service, bool)
+}
+
 // Failure says why a service can't be rendered, or why all calls to it are refused. In the first case, its previous resources are
 // still served.
 type Failure struct {
@@ -49,7 +55,7 @@ func (r *Renderer) View() View { return r.view }
 // Begin renders the whole catalog as the first commit of a new incarnation of the feed. Call it after the catalog has received
 // every feed up to its commit mark, because it removes every name that is missing. An error comes from the feed. Failed returns
 // services that can't be rendered.
-func (r *Renderer) Begin(c *catalog.Catalog, incarnation uint64, log *feed.Log) (feed.Position, error) {
+func (r *Renderer) Begin(c Services, incarnation uint64, log *feed.Log) (feed.Position, error) {
 	fresh := Renderer{view: r.view, served: map[string]rendering{}, failed: map[string]Failure{}}
 	var whole []feed.Change
 	for _, name := range c.Names() {

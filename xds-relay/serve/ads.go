@@ -50,7 +50,7 @@ var errStopping = status.Error(codes.Unavailable, "this relay is shutting down")
 
 // serve runs one stream. open creates the session for its variant of the protocol.
 func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, recv func() (Q, error), open func(Config, *table) S) error {
-	if !s.ready() {
+	if !s.complete() {
 		// No answer may be incomplete. Other relays may be ready, so the client must leave this one.
 		s.door.turnAway(grpcStream.Context())
 		return status.Error(codes.Unavailable, "this relay has no complete set of resources yet")
@@ -73,7 +73,10 @@ func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, rec
 		case next := <-incoming:
 			req := next.message
 			if wake == nil {
-				v := s.viewOf(nodeOf(req.GetNode()))
+				v, err := s.viewOf(nodeOf(req.GetNode()))
+				if err != nil {
+					return err
+				}
 				own = open(s.cfg, v.table)
 				if err := own.shared().begin(v.View, nodeOf(req.GetNode())); err != nil {
 					return err

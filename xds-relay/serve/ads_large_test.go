@@ -116,7 +116,7 @@ func TestShutdownIsPaced(t *testing.T) {
 	if len(r.server.Streams()) != 0 {
 		t.Fatal("streams are left")
 	}
-	for url, sh := range r.server.views[0].table.shelves {
+	for url, sh := range r.server.views.usual.table.shelves {
 		if len(sh.sets) != 0 || len(sh.wild) != 0 {
 			t.Errorf("the index of %s still has %d sets", url, len(sh.sets))
 		}

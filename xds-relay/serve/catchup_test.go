@@ -191,7 +191,7 @@ func TestSinceIsAskedOncePerResource(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	r.server.views[0].pump()
+	r.server.views.usual.pump()
 	mu.Lock()
 	defer mu.Unlock()
 	for what, n := range asked {

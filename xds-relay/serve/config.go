@@ -14,12 +14,14 @@ import (
 type Config struct {
 	// Name identifies this relay to its clients (DiscoveryResponse.control_plane) and in logs. It may be empty.
 	Name string
-	// View is the view for data planes that belong to none of Views, so it must suit the least capable ones.
+	// View is the default view, which must suit the least capable data planes.
 	View
-	// Views are the views for other classes of data planes. A data plane gets the first view whose Takes returns true.
-	Views []View
+	// Choose returns the view for a data plane, judging by its first request, or nil for the default. An error refuses the stream. Data
+	// planes that share a view must get the same pointer, and its Resources must have their first commit. The server keeps each view
+	// until it stops. Choose may be nil.
+	Choose func(Node) (*View, error)
 	// Ready reports whether the resources are complete. Before that, streams are refused with UNAVAILABLE, without any response.
-	// With nil, it is enough that the Resources of every view have their first commit mark. Ready is called when a stream opens,
+	// With nil, it is enough that the Resources of the default view have their first commit mark. Ready is called when a stream opens,
 	// and must not block.
 	Ready func() bool
 
@@ -65,14 +67,6 @@ func (c Config) Validate() error {
 	var errs []error
 	if c.Resources == nil {
 		errs = append(errs, errors.New("serve: Resources is nil: must be the feed.Log that the renderer writes"))
-	}
-	if c.Takes != nil {
-		errs = append(errs, errors.New("serve: Takes is set: must be nil in Config.View, which is for all data planes that no element of Views takes"))
-	}
-	for i, v := range c.Views {
-		if v.Resources == nil || v.Takes == nil {
-			errs = append(errs, fmt.Errorf("serve: Views[%d] (%s): both Resources and Takes must be set", i, v.Class))
-		}
 	}
 	for _, f := range []struct {
 		name  string

@@ -345,10 +345,8 @@ func TestIncrementalBytesAreThoseOfProtobuf(t *testing.T) {
 func TestEachStreamGetsTheViewOfItsNode(t *testing.T) {
 	r := startRelay(t, newLog(t, text(t, ClusterType, "a", "plain")), "", func(c *Config) {
 		c.Class = "grpc"
-		c.Views = []View{{
-			Class: "envoy", Takes: func(n Node) bool { return n.Agent == "envoy" },
-			Resources: newLog(t, text(t, ClusterType, "a", "rich")),
-		}}
+		envoy := &View{Class: "envoy", Resources: newLog(t, text(t, ClusterType, "a", "rich"))}
+		c.Choose = func(n Node) (*View, error) { return map[string]*View{"envoy": envoy}[n.Agent], nil }
 	})
 	conn := r.dial()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

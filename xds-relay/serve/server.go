@@ -19,7 +19,7 @@ type Server struct {
 	discovery.UnimplementedAggregatedDiscoveryServiceServer
 
 	cfg     Config
-	views   []*view // the first is Config.View
+	views   views
 	metrics *metrics
 	// complaints limits the log lines that clients can cause.
 	complaints *rate.Limiter
@@ -47,9 +47,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, metrics: m, complaints: rate.NewLimiter(5, 20), streams: make(map[*stream]struct{})}
 	s.budgets = budgets{bytes: cfg.IdentityBytes, rate: requestRate, burst: requestBurst}
-	for _, v := range append([]View{cfg.View}, cfg.Views...) {
-		s.views = append(s.views, newView(v, cfg.faults))
-	}
+	s.views = views{usual: newView(cfg.View, cfg.faults), chosen: map[*View]*view{}, stop: make(chan struct{})}
 	return s, nil
 }
 
@@ -61,35 +59,16 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 // Run passes changes on until ctx ends. Then it refuses new streams, calls GoAway, and closes the present streams, spread over Drain,
 // so that the other relays don't get all clients at once. It returns when every stream has ended. Stop the gRPC server after that.
 func (s *Server) Run(ctx context.Context) error {
-	// Passing on continues while streams are closed, because the remaining ones still need changes.
-	pumping, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var pumps sync.WaitGroup
-	for _, v := range s.views {
-		pumps.Go(func() { v.run(pumping) })
-	}
+	s.views.start(s.views.usual)
 	<-ctx.Done()
 	s.drain()
-	stop()
-	pumps.Wait()
+	s.views.close() // only now, because the streams that remain need changes
 	return nil
 }
 
 // complete reports whether the resources are complete, so that streams may be answered.
 func (s *Server) complete() bool {
-	return s.cfg.faults.answerUnready ||
-		!slices.ContainsFunc(s.views, func(v *view) bool { return v.Resources.Position().IsZero() }) &&
-			(s.cfg.Ready == nil || s.cfg.Ready())
-}
-
-// ready reports whether streams may be answered. If so, it first applies all changes to the tables.
-func (s *Server) ready() bool {
-	if !s.complete() {
-		return false
-	}
-	for _, v := range s.views {
-		v.pump()
-	}
-	return true
+	return s.cfg.faults.answerUnready || !s.cfg.Resources.Position().IsZero() && (s.cfg.Ready == nil || s.cfg.Ready())
 }
 
 // drain closes all streams, spread over Drain.

@@ -1,11 +1,12 @@
 package serve
 
 import (
-	"context"
 	"sync"
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/federation/feed"
 )
@@ -14,9 +15,6 @@ import (
 type View struct {
 	// Class is the name of the view on the status page.
 	Class string
-	// Takes reports whether a data plane gets this view. It decides by the first request of a stream, and must be pure. It must be
-	// nil in Config.View, and set in each of Config.Views.
-	Takes func(Node) bool
 	// Listeners returns the names of the listeners that a data plane gets if it requests all. An error refuses the stream. It must be
 	// pure. If it is nil or returns no name, such a data plane gets all listeners in Resources.
 	Listeners func(Node) ([]string, error)
@@ -45,6 +43,8 @@ type View struct {
 type Node struct {
 	// Agent is the name of the program, such as "gRPC Go" or "envoy".
 	Agent string
+	// Center is the zone of the data plane's locality. It may be empty.
+	Center string
 	// Features lists the client features, such as "envoy.lb.does_not_support_overprovisioning".
 	Features []string
 	// Metadata contains what the data plane's configuration adds.
@@ -52,7 +52,9 @@ type Node struct {
 }
 
 func nodeOf(n *corev3.Node) Node {
-	return Node{Agent: n.GetUserAgentName(), Features: n.GetClientFeatures(), Metadata: n.GetMetadata().AsMap()}
+	return Node{
+		Agent: n.GetUserAgentName(), Center: n.GetLocality().GetZone(), Features: n.GetClientFeatures(), Metadata: n.GetMetadata().AsMap(),
+	}
 }
 
 // view is a View with its resources in the form that streams need.
@@ -68,12 +70,12 @@ func newView(v View, broken faults) *view {
 	return &view{View: v, table: newTable(v, broken), cursor: v.Resources.Cursor(feed.Position{})}
 }
 
-// run applies changes until ctx ends.
-func (v *view) run(ctx context.Context) {
+// run applies changes until stop is closed.
+func (v *view) run(stop <-chan struct{}) {
 	defer v.cursor.Close()
 	for {
 		select {
-		case <-ctx.Done():
+		case <-stop:
 			return
 		case <-v.cursor.Wake():
 			v.pump()
@@ -92,12 +94,50 @@ func (v *view) pump() {
 	}
 }
 
-// viewOf chooses the view for a data plane.
-func (s *Server) viewOf(n Node) *view {
-	for _, v := range s.views[1:] {
-		if v.Takes(n) {
-			return v
+// views contains the views of a server.
+type views struct {
+	usual *view // Config.View
+
+	mu     sync.Mutex
+	chosen map[*View]*view
+
+	running sync.WaitGroup
+	stop    chan struct{}
+}
+
+// viewOf chooses the view for a data plane, and applies all changes to it. The stream must have been admitted.
+func (s *Server) viewOf(n Node) (*view, error) {
+	v := s.views.usual
+	if s.cfg.Choose != nil {
+		chosen, err := s.cfg.Choose(n)
+		if err != nil {
+			return nil, status.Error(codes.Unavailable, err.Error())
+		}
+		if chosen != nil {
+			v = s.views.open(chosen, s.cfg.faults)
 		}
 	}
-	return s.views[0]
+	v.pump()
+	return v, nil
+}
+
+// open returns the view for a View, and starts it the first time.
+func (vs *views) open(chosen *View, broken faults) *view {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	v := vs.chosen[chosen]
+	if v == nil {
+		v = newView(*chosen, broken)
+		vs.chosen[chosen] = v
+		vs.start(v)
+	}
+	return v
+}
+
+func (vs *views) start(v *view) { vs.running.Go(func() { v.run(vs.stop) }) }
+
+// close stops all views. Their streams must have ended.
+func (vs *views) close() {
+	close(vs.stop)
+	vs.running.Wait()
 }
