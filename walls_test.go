@@ -72,7 +72,7 @@ var heavy = map[string][]string{
 	"github.com/hashicorp/raft":               {"federation/consensus"},
 	"github.com/hashicorp/raft-wal":           {"federation/consensus"},
 	"k8s.io/apiserver":                        {"federation/apiserver"},
-	"k8s.io/client-go":                        {"federation/apiserver", "client", "agents/kubernetes", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
+	"k8s.io/client-go":                        {"federation/apiserver", "client", "agents/kubernetes", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
 	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
 	"github.com/envoyproxy/go-control-plane":  {"xds-relay/render", "xds-relay/serve", "xds-relay/authz", "sidecar", "dev/drill"},
 	"github.com/spiffe/go-spiffe":             {"federation/identity"},

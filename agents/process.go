@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/agents/agent"
 	"pentad.dev/pentad/agents/exports"
+	"pentad.dev/pentad/agents/imports"
 	"pentad.dev/pentad/agents/intent"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/agents/mcs"
@@ -50,7 +51,7 @@ type Process struct {
 	// exports are those of other clusters; nil in a cluster of VMs.
 	exports *exports.Follower
 	// imports writes the services of other clusters into a Kubernetes cluster; nil in a cluster of VMs.
-	imports *mcs.Importer
+	imports *imports.Importer
 	// orders and permits are nil in a cluster without stores.
 	orders  *orders.Orders
 	permits *permits.Hop
@@ -133,8 +134,9 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 		return nil, err
 	}
 	if replica != nil {
-		p.imports = mcs.New(mcs.Config{
+		p.imports = imports.New(imports.Config{
 			Cluster: config.Cluster, From: tiers.From{Region: config.Region, Center: config.Center}, Connection: replica.connection,
+			Sinks:  []imports.Sink{mcs.NewSink(replica.connection)},
 			Intent: p.intent, Servers: p.servers(process.Spread), Own: p.agent.Feeds(), OwnReady: p.agent.Ready,
 			Active: replica.lease.Confirmed, Dial: p.cut.Dialer(), Log: p.log,
 		})
@@ -221,7 +223,7 @@ type Status struct {
 	Stores  *orders.Status  `json:"stores,omitempty"`
 	Permits *permits.Status `json:"permits,omitempty"`
 	// Imports is nil in a cluster of VMs.
-	Imports *mcs.Status `json:"imports,omitempty"`
+	Imports *imports.Status `json:"imports,omitempty"`
 	// Certificate is nil if the servers did not sign the certificate.
 	Certificate *join.Status `json:"certificate,omitempty"`
 }

@@ -14,67 +14,14 @@ import (
 	"k8s.io/client-go/tools/cache"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
+	"pentad.dev/pentad/agents/imports"
 	"pentad.dev/pentad/agents/kubernetes"
-	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/federation/tiers"
 )
 
 // maxEndpoints bounds the endpoints of a slice. Kubernetes takes 1000, but each change of an endpoint writes its whole slice.
 const maxEndpoints = 200
-
-// anywhere is the failover order with which all clusters are preferred alike.
-var anywhere = &v1alpha1.ServicePolicySpec{Failover: []v1alpha1.FailoverTier{{Scope: v1alpha1.ScopeAny}}}
-
-// chosen returns the clusters to which calls of a port go: the first tier with ready endpoints. kube-proxy knows no order of preference,
-// so the others are left out. If nothing is ready, it is the first tier that has endpoints.
-func (v View) chosen(s *catalog.Service, port *modelpb.Port) []*tiers.Cluster {
-	seen := *s
-	if len(s.Conflicts) > 0 {
-		seen.Clusters = slices.DeleteFunc(slices.Clone(s.Clusters), func(c catalog.ClusterEndpoints) bool { return !serves(s, c.Cluster, port) })
-	}
-	if v.Spread == v1alpha1.SpreadAll {
-		seen.Policy = anywhere
-	}
-	var first []*tiers.Cluster
-	for _, tier := range v.From.Tiers(&seen, port.GetName()) {
-		there, ready := false, false
-		for _, c := range tier.Clusters {
-			c.Endpoints = slices.DeleteFunc(c.Endpoints, func(e catalog.Endpoint) bool { return !writable(e.Address) })
-			there = there || len(c.Endpoints) > 0
-			ready = ready || slices.ContainsFunc(c.Endpoints, func(e catalog.Endpoint) bool { return e.State == modelpb.EndpointState_ENDPOINT_STATE_READY })
-		}
-		if ready {
-			return tier.Clusters
-		}
-		if there && first == nil {
-			first = tier.Clusters
-		}
-	}
-	return first
-}
-
-// serves reports whether a cluster serves a port under its number. The catalog also takes a port of the same name: clients of relays don't
-// see numbers. Here they call them, and would reach something else.
-func serves(s *catalog.Service, cluster string, port *modelpb.Port) bool {
-	other := false
-	for _, c := range s.Conflicts {
-		if c.Cluster != cluster || c.Used.GetName() != port.GetName() {
-			continue
-		}
-		if c.Declared.GetNumber() == port.GetNumber() && c.Declared.GetTransport() == port.GetTransport() {
-			return true
-		}
-		other = true
-	}
-	return !other
-}
-
-// writable reports whether the API server takes an address in an EndpointSlice.
-func writable(a netip.Addr) bool {
-	return !a.IsUnspecified() && !a.IsLoopback() && !a.IsLinkLocalUnicast() && !a.IsMulticast()
-}
 
 // place is an endpoint with the ports that it serves.
 type place struct {
@@ -84,10 +31,10 @@ type place struct {
 }
 
 // endpointSlices returns those of an import, by name. Each has one source cluster.
-func (v View) endpointSlices(at cache.ObjectName, derived string, s *catalog.Service, names map[string]string) []*discoveryv1.EndpointSlice {
+func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *catalog.Service, names map[string]string) []*discoveryv1.EndpointSlice {
 	clusters := map[string]map[netip.Addr][]*place{}
 	for i, port := range s.Ports {
-		for _, c := range v.chosen(s, port) {
+		for _, c := range v.Chosen(s, port) {
 			if clusters[c.Name] == nil {
 				clusters[c.Name] = map[netip.Addr][]*place{}
 			}

@@ -16,31 +16,14 @@ import (
 	"k8s.io/client-go/tools/cache"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
+	"pentad.dev/pentad/agents/imports"
 	"pentad.dev/pentad/agents/kubernetes"
-	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/federation/tiers"
 )
 
-const (
-	// derivedService is the annotation of a ServiceImport with the name of the Service behind it (KEP-1645).
-	derivedService = "multicluster.kubernetes.io/derived-service"
-	// managedBy is the annotation of ServiceImports and Services that agents write. Its value is kubernetes.Manager.
-	managedBy = "pentad.dev/managed-by"
-)
-
-// View says which cluster gets the imports, and how.
-type View struct {
-	// Cluster is its name.
-	Cluster string
-	// From is where it is.
-	From tiers.From
-	// Spread is the value of spec.imports.spread in the Cluster.
-	Spread v1alpha1.ImportSpread
-	// Owner is an object with which Kubernetes deletes the imports; nil: none.
-	Owner *metav1.OwnerReference
-}
+// derivedService is the annotation of a ServiceImport with the name of the Service behind it (KEP-1645).
+const derivedService = "multicluster.kubernetes.io/derived-service"
 
 // Import is a service as objects of a Kubernetes cluster. They lack what the API server decides: UIDs and addresses.
 type Import struct {
@@ -52,21 +35,10 @@ type Import struct {
 	known []string
 }
 
-// objectName splits the name of a service into that of a Kubernetes Service and its namespace. False: it has another form.
-func objectName(service string) (cache.ObjectName, bool) {
-	name, namespace, _ := strings.Cut(service, ".")
-	ok := len(validation.IsDNS1123Label(name)) == 0 && len(validation.IsDNS1123Label(namespace)) == 0
-	return cache.NewObjectName(namespace, name), ok
-}
-
-// serviceName is the estate's name for an import.
-func serviceName(at cache.ObjectName) string { return at.Name + "." + at.Namespace }
-
-// Import returns a service's objects. Nil: it isn't imported, because its name has no namespace, or because it is bound to units: its
-// callers need routes that know the shards.
-func (v View) Import(s *catalog.Service) *Import {
-	at, ok := objectName(s.Name)
-	if !ok || s.Units != nil || len(s.Ports) == 0 {
+// newImport returns a service's objects, or nil if it is not importable.
+func newImport(v imports.View, s *catalog.Service) *Import {
+	at, ok := imports.Importable(s)
+	if !ok {
 		return nil
 	}
 	names := portNames(s.Ports)
@@ -75,7 +47,7 @@ func (v View) Import(s *catalog.Service) *Import {
 	if v.Owner != nil {
 		i.ServiceImport.OwnerReferences = []metav1.OwnerReference{*v.Owner}
 	}
-	i.EndpointSlices = v.endpointSlices(at, i.Service.Name, s, names)
+	i.EndpointSlices = endpointSlices(v, at, i.Service.Name, s, names)
 	for _, c := range s.Clusters {
 		i.known = append(i.known, c.Cluster)
 		if !c.Expired {
@@ -140,7 +112,7 @@ func serviceImport(at cache.ObjectName, s *catalog.Service, names map[string]str
 		Spec: mcsv1beta1.ServiceImportSpec{Type: mcsv1beta1.ClusterSetIP, InternalTrafficPolicy: internalTraffic(s.Details)},
 	}
 	maps.Copy(i.Annotations, s.Details.GetAnnotations())
-	i.Annotations[managedBy] = kubernetes.Manager
+	i.Annotations[imports.ManagedBy] = kubernetes.Manager
 	if s.Details.GetHeadless() {
 		i.Spec.Type = mcsv1beta1.Headless
 	}
@@ -163,7 +135,7 @@ func derived(at cache.ObjectName, s *catalog.Service, names map[string]string) *
 	service := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: at.Namespace, Labels: map[string]string{mcsv1beta1.LabelServiceName: at.Name},
-			Annotations: map[string]string{managedBy: kubernetes.Manager},
+			Annotations: map[string]string{imports.ManagedBy: kubernetes.Manager},
 		},
 		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, InternalTrafficPolicy: internalTraffic(s.Details)},
 	}

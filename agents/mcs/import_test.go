@@ -1,33 +1,25 @@
 package mcs
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 	"sigs.k8s.io/yaml"
 
+	"pentad.dev/pentad/agents/imports"
+	"pentad.dev/pentad/agents/imports/importstest"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/federation/tiers"
 )
 
 var rewrite = flag.Bool("update", false, "write testdata/out anew")
@@ -39,103 +31,47 @@ func check(t testing.TB, errs ...error) {
 	}
 }
 
-// scene is an estate as a file in testdata/in describes it. Its center a1 is in the region a, and so on.
-type scene struct {
-	Spread v1alpha1.ImportSpread `json:"spread"`
-	// Clusters are what they export, by name. The imports are for a1-k8s.
-	Clusters map[string]member `json:"clusters"`
-}
-
-type member struct {
-	Silent  bool            `json:"silent"`
-	Service json.RawMessage `json:"service"`
-	// Slices are what the cluster says of its endpoints.
-	Slices []json.RawMessage `json:"slices"`
-}
-
-// records returns a batch with a Center and a Cluster for each name like a1-k8s.
-func declarations(clusters ...string) feed.Batch {
-	var all []*feed.Record
-	for _, name := range clusters {
-		center, _, _ := strings.Cut(name, "-")
-		all = append(all,
-			&feed.Record{Kind: "Center", Key: center, Value: fmt.Appendf(nil, `{"spec": {"region": %q}}`, center[:1])},
-			&feed.Record{Kind: "Cluster", Key: name, Value: fmt.Appendf(nil, `{"spec": {"center": %q}}`, center)})
-	}
-	return feed.Batch{Records: all}
-}
-
-func record(t testing.TB, kind, key string, m proto.Message) *feed.Record {
-	t.Helper()
-	value, err := model.Encode(m)
-	check(t, err, model.Check(kind, key, value))
-	return &feed.Record{Kind: kind, Key: key, Value: value}
-}
-
-func (s scene) service(t *testing.T, name string) *catalog.Service {
-	t.Helper()
-	c := catalog.New()
-	c.Keep("a1-k8s")
-	c.Apply(feed.IntentID, declarations(slices.Sorted(maps.Keys(s.Clusters))...))
-	for cluster, m := range s.Clusters {
-		service := &modelpb.Service{}
-		check(t, protojson.Unmarshal(m.Service, service))
-		service.Name = name
-		batch := feed.Batch{Records: []*feed.Record{record(t, model.KindService, name, service)}}
-		for i, text := range m.Slices {
-			slice := &modelpb.EndpointSlice{}
-			check(t, protojson.Unmarshal(text, slice))
-			slice.Service = name
-			batch.Records = append(batch.Records, record(t, model.KindEndpointSlice, model.SliceKey(name, fmt.Sprint(i)), slice))
-		}
-		c.Apply(model.FeedID(cluster, "kubernetes"), batch)
-		c.SetSilent(cluster, m.Silent)
-	}
-	service, ok := c.Service(name)
-	if !ok {
-		t.Fatalf("the catalog has no service %s", name)
-	}
-	return service
-}
-
 // site is a cluster that takes steps as an API server does.
 type site struct {
 	existing
 	steps []string
 }
 
-func (s *site) take(t testing.TB, one step) {
+func (s *site) take(t testing.TB, one imports.Step) {
 	t.Helper()
-	s.steps = append(s.steps, fmt.Sprintf("%s %s %s", one.verb, strings.TrimPrefix(fmt.Sprintf("%T", one.object), "*"), one.object.GetName()))
-	if one.verb == create {
-		one.object.SetUID(types.UID(fmt.Sprintf("uid-%d", len(s.steps))))
+	s.steps = append(s.steps, fmt.Sprintf("%s %s %s", one.Verb, strings.TrimPrefix(fmt.Sprintf("%T", one.Object), "*"), one.Object.GetName()))
+	if one.Verb == imports.Create {
+		one.Object.SetUID(types.UID(fmt.Sprintf("uid-%d", len(s.steps))))
 	}
-	switch o := one.object.(type) {
+	switch o := one.Object.(type) {
 	case *mcsv1beta1.ServiceImport:
 		after := o.DeepCopy()
-		if one.verb == create {
+		if one.Verb == imports.Create {
 			after.Status = mcsv1beta1.ServiceImportStatus{}
 		}
 		s.serviceImport = after
-		if one.verb == remove {
+		if one.Verb == imports.Delete {
 			s.serviceImport = nil
 		}
 	case *corev1.Service:
-		if one.verb == create && o.Spec.ClusterIP == "" {
+		if one.Verb == imports.Create && o.Spec.ClusterIP == "" {
 			o.Spec.ClusterIPs = []string{"10.96.0.7"}
 			if len(o.Spec.IPFamilies) == 0 {
 				o.Spec.IPFamilies = []corev1.IPFamily{corev1.IPv4Protocol}
 			}
 		}
-		s.services = replace(s.services, o, one.verb)
+		s.services = replace(s.services, o, one.Verb)
 	case *discoveryv1.EndpointSlice:
-		s.slices = replace(s.slices, o, one.verb)
+		s.slices = replace(s.slices, o, one.Verb)
 	}
 }
 
-func replace[T object](all []T, o T, verb verb) []T {
+func replace[T interface {
+	metav1.Object
+	runtime.Object
+}](all []T, o T, verb imports.Verb) []T {
 	all = slices.DeleteFunc(slices.Clone(all), func(other T) bool { return other.GetName() == o.GetName() })
-	if verb == remove {
+	if verb == imports.Delete {
 		return all
 	}
 	return append(all, o.DeepCopyObject().(T))
@@ -167,51 +103,16 @@ func (s *site) written(t testing.TB) []byte {
 	return text
 }
 
-func view(spread v1alpha1.ImportSpread) View {
-	return View{
-		Cluster: "a1-k8s", From: tiers.From{Region: "a", Center: "a1"}, Spread: spread,
-		Owner: &metav1.OwnerReference{APIVersion: "v1", Kind: "Namespace", Name: "pentad-system", UID: "home"},
-	}
-}
-
 func TestServicesBecomeTheObjectsInTestdata(t *testing.T) {
-	inputs, err := filepath.Glob("testdata/in/*.yaml")
-	if check(t, err); len(inputs) == 0 {
-		t.Fatal("no inputs")
-	}
-	for _, input := range inputs {
-		t.Run(strings.TrimSuffix(filepath.Base(input), ".yaml"), func(t *testing.T) {
-			text, err := os.ReadFile(input)
-			var s scene
-			check(t, err, yaml.UnmarshalStrict(text, &s))
-			service, made := s.service(t, "orders.shop"), &site{}
-			made.settle(t, func() *Import { return view(s.Spread).Import(service) }, never)
-			got, output := made.written(t), filepath.Join("testdata/out", filepath.Base(input))
-			if *rewrite {
-				check(t, os.WriteFile(output, got, 0o644))
-			}
-			want, err := os.ReadFile(output)
-			if check(t, err); !bytes.Equal(got, want) {
-				t.Errorf("%s differs (go test -update writes it anew):\n%s", output, got)
-			}
-		})
-	}
+	importstest.Golden(t, *rewrite, func(t *testing.T, v imports.View, service *catalog.Service) []byte {
+		made := &site{}
+		made.settle(t, func() *Import { return newImport(v, service) }, never)
+		return made.written(t)
+	})
 }
 
 func never(string) bool  { return false }
 func always(string) bool { return true }
-
-// plain is a service with one endpoint in each of some clusters.
-func plain(clusters ...string) scene {
-	s := scene{Clusters: map[string]member{}}
-	for i, name := range clusters {
-		s.Clusters[name] = member{
-			Service: json.RawMessage(`{"ports": [{"name": "http", "number": 80}]}`),
-			Slices:  []json.RawMessage{fmt.Appendf(nil, `{"portNames": ["http"], "endpoints": [{"address": "10.%d.0.1", "ports": [8080]}]}`, i+1)},
-		}
-	}
-	return s
-}
 
 func (s *site) has() string {
 	var all []string
@@ -229,9 +130,9 @@ func (s *site) has() string {
 }
 
 func TestOnlyWhatWasWithdrawnIsDeleted(t *testing.T) {
-	both, one := plain("b1-k8s", "b2-k8s").service(t, "orders.shop"), plain("b1-k8s").service(t, "orders.shop")
+	both, one := importstest.Plain("b1-k8s", "b2-k8s").Service(t, "orders.shop"), importstest.Plain("b1-k8s").Service(t, "orders.shop")
 	importing := func(s *catalog.Service) func() *Import {
-		return func() *Import { return view(v1alpha1.SpreadAll).Import(s) }
+		return func() *Import { return newImport(importstest.View(v1alpha1.SpreadAll), s) }
 	}
 	nothing := func() *Import { return nil }
 	made := &site{}
@@ -256,23 +157,23 @@ func TestOnlyWhatWasWithdrawnIsDeleted(t *testing.T) {
 
 // A server that was restored from an old copy may lack a cluster that is cut off. Its endpoints are better than none.
 func TestEndpointsOfASilentClusterStayWhileThereAreNoOthers(t *testing.T) {
-	from := plain("b2-k8s").service(t, "orders.shop")
-	none := plain("b1-k8s")
-	none.Clusters["b1-k8s"] = member{Service: none.Clusters["b1-k8s"].Service}
+	from := importstest.Plain("b2-k8s").Service(t, "orders.shop")
+	none := importstest.Plain("b1-k8s")
+	none.Clusters["b1-k8s"] = importstest.Member{Service: none.Clusters["b1-k8s"].Service}
 	made := &site{}
-	made.settle(t, func() *Import { return view("").Import(from) }, never)
-	other := none.service(t, "orders.shop")
-	if made.settle(t, func() *Import { return view("").Import(other) }, never); made.has() != "b2-k8s import service" {
+	made.settle(t, func() *Import { return newImport(importstest.View(""), from) }, never)
+	other := none.Service(t, "orders.shop")
+	if made.settle(t, func() *Import { return newImport(importstest.View(""), other) }, never); made.has() != "b2-k8s import service" {
 		t.Errorf("left is %q", made.has())
 	}
-	if made.settle(t, func() *Import { return view("").Import(other) }, always); made.has() != "import service" {
+	if made.settle(t, func() *Import { return newImport(importstest.View(""), other) }, always); made.has() != "import service" {
 		t.Errorf("left is %q after the cluster has withdrawn them", made.has())
 	}
 }
 
 func TestAServiceImportOfOthersIsLeftAlone(t *testing.T) {
 	foreign := existing{serviceImport: &mcsv1beta1.ServiceImport{ObjectMeta: metav1.ObjectMeta{Name: "orders"}}}
-	steps, _, err := foreign.steps(view("").Import(plain("b1-k8s").service(t, "orders.shop")), always, nil)
+	steps, _, err := foreign.steps(newImport(importstest.View(""), importstest.Plain("b1-k8s").Service(t, "orders.shop")), always, nil)
 	if len(steps) > 0 || !errors.Is(err, errForeign) {
 		t.Errorf("wanted: %v, %v", steps, err)
 	}
@@ -282,15 +183,15 @@ func TestAServiceImportOfOthersIsLeftAlone(t *testing.T) {
 }
 
 func TestSomeServicesAreNotImported(t *testing.T) {
-	s := plain("b1-k8s")
+	s := importstest.Plain("b1-k8s")
 	for name, imported := range map[string]bool{"orders.shop": true, "orders": false, "orders.shop.old": false} {
-		if got := view("").Import(s.service(t, name)) != nil; got != imported {
+		if got := newImport(importstest.View(""), s.Service(t, name)) != nil; got != imported {
 			t.Errorf("%s is imported: %t, want %t", name, got, imported)
 		}
 	}
-	bound := *s.service(t, "orders.shop")
+	bound := *s.Service(t, "orders.shop")
 	bound.Units = &catalog.Units{}
-	if view("").Import(&bound) != nil {
+	if newImport(importstest.View(""), &bound) != nil {
 		t.Error("a service that is bound to units is imported")
 	}
 }
@@ -299,12 +200,12 @@ func TestSomeServicesAreNotImported(t *testing.T) {
 func TestAnotherServiceComesWhereOneCantChange(t *testing.T) {
 	made, names := &site{}, map[string]bool{}
 	for _, details := range []string{`{}`, `{"headless": true}`, `{"ipFamilies": ["IP_FAMILY_IPV6"]}`} {
-		s := plain("b1-k8s")
+		s := importstest.Plain("b1-k8s")
 		one := s.Clusters["b1-k8s"]
 		one.Service = fmt.Appendf(nil, `{"ports": [{"name": "http", "number": 80}], "details": %s}`, details)
 		s.Clusters["b1-k8s"] = one
-		service := s.service(t, "orders.shop")
-		made.settle(t, func() *Import { return view("").Import(service) }, never)
+		service := s.Service(t, "orders.shop")
+		made.settle(t, func() *Import { return newImport(importstest.View(""), service) }, never)
 		if len(made.services) != 1 || made.serviceImport.Annotations[derivedService] != made.services[0].Name {
 			t.Fatalf("%s: %d Services, the import names %s", details, len(made.services), made.serviceImport.Annotations[derivedService])
 		}
@@ -322,19 +223,19 @@ func TestAnotherServiceComesWhereOneCantChange(t *testing.T) {
 
 // The registries of VMs don't say which families of addresses a service has.
 func TestTheServiceStaysWhenVMsDecideAfterAKubernetesCluster(t *testing.T) {
-	s := plain("b1-k8s")
-	without := view("").Import(s.service(t, "orders.shop")).Service
+	s := importstest.Plain("b1-k8s")
+	without := newImport(importstest.View(""), s.Service(t, "orders.shop")).Service
 	one := s.Clusters["b1-k8s"]
 	one.Service = []byte(`{"ports": [{"name": "http", "number": 80}], "details": {"ipFamilies": ["IP_FAMILY_IPV4"]}}`)
 	s.Clusters["b1-k8s"] = one
-	if with := view("").Import(s.service(t, "orders.shop")).Service; with.Name != without.Name {
+	if with := newImport(importstest.View(""), s.Service(t, "orders.shop")).Service; with.Name != without.Name {
 		t.Errorf("%s takes the place of %s", without.Name, with.Name)
 	}
 }
 
 func TestANewEndpointChangesOneSliceOfMany(t *testing.T) {
-	endpoints := func(n int) scene {
-		s := plain("b1-k8s")
+	endpoints := func(n int) importstest.Scene {
+		s := importstest.Plain("b1-k8s")
 		one := s.Clusters["b1-k8s"]
 		for i := range n {
 			if i%500 == 0 {
@@ -351,8 +252,8 @@ func TestANewEndpointChangesOneSliceOfMany(t *testing.T) {
 		return s
 	}
 	made := &site{}
-	before, after := endpoints(5000).service(t, "orders.shop"), endpoints(5001).service(t, "orders.shop")
-	made.settle(t, func() *Import { return view("").Import(before) }, never)
+	before, after := endpoints(5000).Service(t, "orders.shop"), endpoints(5001).Service(t, "orders.shop")
+	made.settle(t, func() *Import { return newImport(importstest.View(""), before) }, never)
 	count := 0
 	for _, slice := range made.slices {
 		if count += len(slice.Endpoints); len(slice.Endpoints) > maxEndpoints {
@@ -363,7 +264,7 @@ func TestANewEndpointChangesOneSliceOfMany(t *testing.T) {
 		t.Errorf("the slices have %d endpoints, want 5000", count)
 	}
 	made.steps = nil
-	if made.settle(t, func() *Import { return view("").Import(after) }, never); len(made.steps) != 1 {
+	if made.settle(t, func() *Import { return newImport(importstest.View(""), after) }, never); len(made.steps) != 1 {
 		t.Errorf("one more endpoint: %q", made.steps)
 	}
 }

@@ -1,4 +1,4 @@
-package mcs
+package imports
 
 import (
 	"slices"

@@ -1,8 +1,8 @@
 package mcs
 
 import (
-	"context"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -20,6 +20,8 @@ import (
 	"k8s.io/client-go/tools/cache"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
+	"pentad.dev/pentad/agents/imports"
+	"pentad.dev/pentad/agents/imports/importstest"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/federation/catalog"
 )
@@ -29,7 +31,7 @@ type cluster struct {
 	*testing.T
 	core    *fake.Clientset
 	imports *mcsfake.Clientset
-	writer  *writer
+	writer  *imports.Writer
 	active  atomic.Bool
 	// refuses, if set, is what requests that write get.
 	refuses atomic.Pointer[apierrors.StatusError]
@@ -58,42 +60,39 @@ func newCluster(t *testing.T, namespaces ...string) *cluster {
 	c.core.PrependReactor("*", "*", refuse)
 	c.imports.PrependReactor("*", "*", refuse)
 	connection := kubernetes.NewConnection(c.core, c.imports, slog.New(slog.DiscardHandler))
-	i := New(Config{Connection: connection, Active: c.active.Load, Log: slog.New(slog.DiscardHandler)})
 	c.active.Store(true)
-	c.writer = i.writer
-	c.writer.offered = func(at cache.ObjectName, _ *corev1.Namespace) (offer, bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		o := offer{withdrawn: always}
-		if s := c.services[at]; s != nil {
-			o.want = view("").Import(s)
-		}
-		return o, true
-	}
-	synced, stop, err := i.follow()
-	check(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
+	c.writer = imports.NewWriter(connection, NewSink(connection), c, c.active.Load, slog.New(slog.DiscardHandler))
 	var running sync.WaitGroup
-	running.Go(func() { _ = connection.Run(ctx) })
-	if !cache.WaitFor(ctx, "", synced...) {
-		t.Fatal("the informers have not synced")
-	}
-	running.Go(func() { c.writer.run(ctx) })
-	t.Cleanup(func() { cancel(); running.Wait(); stop() })
+	running.Go(func() { _ = connection.Run(t.Context()) })
+	running.Go(func() { _ = c.writer.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	c.eventually("the informers have synced", func() bool { return connection.Ready() == nil })
 	return c
+}
+
+func (c *cluster) Names() []cache.ObjectName {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.services))
+}
+
+func (c *cluster) Offer(at cache.ObjectName, _ *corev1.Namespace) (imports.Offer, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return imports.Offer{View: importstest.View(""), Service: c.services[at], Withdrawn: always}, true
 }
 
 // exports has the catalog say that some clusters export a service; none: it is gone.
 func (c *cluster) exports(name string, clusters ...string) {
 	c.Helper()
-	at, _ := objectName(name)
+	at, _ := imports.ObjectName(name)
 	c.mu.Lock()
 	delete(c.services, at)
 	if len(clusters) > 0 {
-		c.services[at] = plain(clusters...).service(c.T, name)
+		c.services[at] = importstest.Plain(clusters...).Service(c.T, name)
 	}
 	c.mu.Unlock()
-	c.writer.changed(at)
+	c.writer.Changed(at)
 }
 
 // has returns what there is in a namespace.
@@ -152,7 +151,7 @@ func TestWhatOthersDeleteComesBack(t *testing.T) {
 	c := newCluster(t, "shop")
 	c.exports("orders.shop", "a1-k8s")
 	c.becomes("shop", "a1-k8s import service")
-	check(t, c.core.DiscoveryV1().EndpointSlices("shop").Delete(t.Context(), view("").Import(c.services[cache.NewObjectName("shop", "orders")]).EndpointSlices[0].Name, metav1.DeleteOptions{}))
+	check(t, c.core.DiscoveryV1().EndpointSlices("shop").Delete(t.Context(), newImport(importstest.View(""), c.services[cache.NewObjectName("shop", "orders")]).EndpointSlices[0].Name, metav1.DeleteOptions{}))
 	c.becomes("shop", "a1-k8s import service")
 }
 
@@ -171,7 +170,7 @@ func TestASettledImportIsNotWrittenAgain(t *testing.T) {
 	}
 	before := writes()
 	for range 10 {
-		c.writer.changed(cache.NewObjectName("shop", "orders"))
+		c.writer.Changed(cache.NewObjectName("shop", "orders"))
 		time.Sleep(5 * time.Millisecond)
 	}
 	if after := writes(); after != before {
@@ -203,34 +202,15 @@ func TestTheWriterGoesOnWhenTheAPIServerTakesRequestsAgain(t *testing.T) {
 			c.exports("orders.shop", "a1-k8s")
 			if refusal.ErrStatus.Code == http.StatusForbidden {
 				c.eventually("a problem that names the import", func() bool {
-					err := c.writer.problem(cache.NewObjectName("shop", "orders"))
-					return err != nil && strings.Contains(err.Error(), "forbidden")
+					got := c.writer.Problems()
+					return len(got) == 1 && strings.HasPrefix(got[0], "shop/orders: ") && strings.Contains(got[0], "forbidden")
 				})
 			} else {
 				time.Sleep(50 * time.Millisecond)
 			}
 			c.refuses.Store(nil)
 			c.becomes("shop", "a1-k8s import service")
-			c.eventually("no problem", func() bool { return c.writer.problem(cache.NewObjectName("shop", "orders")) == nil })
+			c.eventually("no problem", func() bool { return len(c.writer.Problems()) == 0 })
 		})
-	}
-}
-
-func TestChangesComeBeforeComparisons(t *testing.T) {
-	at := func(name string) cache.ObjectName { return cache.NewObjectName("shop", name) }
-	w := newWriter(nil, slog.New(slog.DiscardHandler))
-	defer w.queue.ShutDown()
-	for _, name := range []string{"a", "b", "c"} {
-		w.compare(at(name))
-	}
-	w.changed(at("new"))
-	w.changed(at("c"))
-	var got []string
-	for range 4 {
-		next, _ := w.queue.Get()
-		got = append(got, next.Name)
-	}
-	if want := []string{"new", "c", "a", "b"}; !slices.Equal(got, want) {
-		t.Errorf("the order is %q, want %q", got, want)
 	}
 }
