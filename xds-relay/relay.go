@@ -96,6 +96,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if err != nil {
 		return nil, err
 	}
+	metrics.MustRegister(r.xds.RejectedGauge())
 	operators := grpc.NewServer()
 	r.xds.RegisterClientStatus(operators)
 	r.admin.GRPC = operators

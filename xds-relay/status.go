@@ -29,6 +29,8 @@ type Status struct {
 	Servers []feed.PeerStatus `json:"servers"`
 	// Streams contains the streams of the data planes.
 	Streams []serve.StreamStatus `json:"streams"`
+	// Rejected lists the policies that data planes have rejected.
+	Rejected []serve.RejectedPolicy `json:"rejected,omitempty"`
 	// Permits is the relay's own permit. Guards describes the guards that it gives permits to.
 	Permits stream.ClientStatus `json:"permits"`
 	Guards  permit.HopStatus    `json:"guards"`
@@ -43,7 +45,7 @@ func (r *Relay) status() any {
 	s := Status{
 		Name: r.config.Name, Cluster: r.config.Cluster, Place: r.config.Place, Version: process.Version(),
 		Feeds:   r.upstream.Set().Report(),
-		Servers: r.upstream.Status(), Streams: r.xds.Streams(),
+		Servers: r.upstream.Status(), Streams: r.xds.Streams(), Rejected: r.xds.RejectedPolicies(),
 		Permits: r.permits.client.Status(), Guards: r.permits.hop.Status(),
 		Certificate: r.renewal.Status(),
 	}

@@ -176,6 +176,10 @@ func (r *rendition) served() serve.View {
 	return serve.View{
 		Class: r.view.Class.String(), Listeners: r.listeners, Resources: r.resources, Since: render.Since,
 		Clusters: render.Clusters,
+		Bare: func(kind string, value []byte) (serve.Bare, bool) {
+			bare, ok := render.BareOf(kind, value)
+			return serve.Bare(bare), ok
+		},
 		OnDemand: body(func(typeURL, name string) (render.Resource, bool) { return render.OnDemand(typeURL, name, r.view) }),
 		Absent:   body(func(typeURL, name string) (render.Resource, bool) { return render.Absent(typeURL, name, r.view) }),
 	}

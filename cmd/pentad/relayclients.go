@@ -30,7 +30,8 @@ func newRelayClientsCommand() *cobra.Command {
 		Short: "List the data planes of relays: what they request, and what they refused and why",
 		Long: `List the data planes that are connected to relays, those with problems first. For each type of resource, a number says how many
 the data plane requests by name; "all" means that it requests all. Then follows what data planes refused, with their reason: they
-go on with the resources that they had. With --node, it lists each resource of one data plane instead.
+go on with the resources that they had, or get them without the policy that they rejected. With --node, the command
+lists each resource of one data plane instead.
 
 The command reads the admin pages of the relays whose addresses you give, or of all relays of the estate in --data.`,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
@@ -54,6 +55,7 @@ The command reads the admin pages of the relays whose addresses you give, or of 
 				err = writeJSON(cmd.OutOrStdout(), clients)
 			default:
 				err = writeRelayClients(cmd.OutOrStdout(), clients, time.Now())
+				writeRejected(cmd.OutOrStdout(), pages)
 			}
 			return errors.Join(err, unread)
 		},

@@ -67,6 +67,7 @@ func showStatus(out io.Writer, all []page) error {
 	writeNotAllowed(out, all)
 	writeUndeclared(out, all)
 	writeUnreachable(out, all)
+	writeRejected(out, all)
 	writeDrains(out, all)
 	writeCertificates(out, all)
 	writePause(out, all)

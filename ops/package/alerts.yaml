@@ -133,3 +133,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations: {summary: "{{ $labels.instance }} waits for other servers, and takes part in nothing"}
+  - alert: PentadPolicyRejected
+    expr: pentad_xds_rejected_policies > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations: {summary: "Data planes of {{ $labels.instance }} reject {{ $value }} policies: see pentad relay clients"}

@@ -17,7 +17,7 @@ var ErrRefused = errors.New("all calls are refused")
 
 // Renderer updates a feed of resources when a catalog changes, for one view. In the feed, a record's kind is the type URL, its key
 // the resource's name, and its value the Body. It renders only services that have changed, and writes only resources that have
-// changed. It isn't safe for concurrent use, and must be the only writer of its feed.
+// changed. It isn't safe for concurrent use, and must be the only writer of its feed. BareOf reads the other records.
 //
 // When a service or a port is removed, its records are deleted: listeners first and endpoints last. The server of the feed must send
 // the content of Absent for them, because a deletion alone would not stop the traffic. It knows from the deletion that clients may
@@ -127,6 +127,9 @@ func (r *Renderer) Refused() []Failure {
 
 func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
 	now, err := render(r.served[name], s, r.view)
+	if err == nil {
+		now.bare, err = bareForms(r.served[name], now, r.view)
+	}
 	for _, res := range now.all() {
 		// One resource that is too large for the feed must not block the commit for the other services.
 		if n := len(res.Body); n > feed.MaxValue {

@@ -69,7 +69,7 @@ func churn(t testing.TB, v View, steps int) string {
 			case 1:
 				r.silent(cluster, random.IntN(2) == 0)
 			case 2:
-				r.policy(v1alpha1.ServicePolicySpec{Service: service, Failover: []v1alpha1.FailoverTier{
+				r.policy(v1alpha1.ServicePolicySpec{Service: service, Timeouts: timeouts(random.IntN(3), random.IntN(3)), Failover: []v1alpha1.FailoverTier{
 					{Scope: v1alpha1.FailoverScope(pick("Center", "Region", "Any"))}}})
 			default:
 				ports := []exportPort{{Name: pick("grpc", "web"), Number: 9000, Protocol: "GRPC"}}

@@ -12,6 +12,8 @@ type rendering struct {
 	service *catalog.Service
 	// A resource comes before those that name it.
 	assignments, clusters, routes, listeners []Resource
+	// bare contains the records of bare forms. Only a Renderer adds them.
+	bare []Resource
 	// cells belong to a service with units, in the order of its Units.Cells.
 	cells []cellRendering
 	// refused is the reason why all calls are refused, or empty.
@@ -19,7 +21,7 @@ type rendering struct {
 }
 
 func (r rendering) parts() [][]Resource {
-	return [][]Resource{r.assignments, r.clusters, r.routes, r.listeners}
+	return [][]Resource{r.assignments, r.clusters, r.routes, r.listeners, r.bare}
 }
 
 // all returns all resources. A resource comes before those that name it.

@@ -128,6 +128,7 @@ func (st *stream) begin(node, view string, core *core) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.node, st.view, st.core = node, view, core
+	core.inbox.receiver = receiver{number: st.id, node: node, identity: st.identity}
 }
 
 // identityOf returns the peer's identity from its certificate, which the server's tls.Config has verified. The client's own

@@ -65,7 +65,7 @@ func (s *delta) change(sub *subscription, added, dropped []string, first bool) e
 		return err
 	}
 	if ended {
-		sub.bare = false
+		sub.initial = false
 		maps.DeleteFunc(sub.due, func(name string, _ bool) bool { return !sub.set.has(name) })
 		maps.DeleteFunc(sub.held, func(name string, _ struct{}) bool { return !sub.set.has(name) })
 	}
@@ -82,7 +82,7 @@ func (s *delta) change(sub *subscription, added, dropped []string, first bool) e
 	if began {
 		s.table.mu.RLock()
 		defer s.table.mu.RUnlock()
-		sub.bare = true
+		sub.initial = true
 		for name, e := range s.table.shelf(sub.kind.url).entries {
 			if e.live {
 				sub.due[name] = true
@@ -114,7 +114,7 @@ func (s *delta) resume(sub *subscription, versions map[string]string, now time.T
 			sub.due[name] = false
 		}
 	}
-	if len(sub.due) == 0 && !sub.bare { // the client has everything
+	if len(sub.due) == 0 && !sub.initial { // the client has everything
 		sub.answer, sub.settled = false, s.table.at
 	}
 	s.await(sub, "", since, now)

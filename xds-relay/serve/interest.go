@@ -154,6 +154,7 @@ func hashNames(names []string) uint64 {
 // write lock, and the stream drains it under the read lock, so it needs no lock of its own. It contains each name only once,
 // however often that changes, so a slow stream needs no more memory than its subscription.
 type inbox struct {
+	receiver
 	// wake receives a value after changes were marked. Several changes may cause only one value.
 	wake  chan struct{}
 	marks map[string]*mark
@@ -171,8 +172,11 @@ func newInbox() *inbox {
 	return &inbox{wake: make(chan struct{}, 1), marks: make(map[string]*mark)}
 }
 
-// mark records a change. If the inbox was empty, it is appended to woken.
+// mark records a change, unless the stream has an exception for the name. If the inbox was empty, it is appended to woken.
 func (ib *inbox) mark(url, name string, now time.Time, woken []*inbox) []*inbox {
+	if len(ib.exceptions) > 0 && ib.exceptions[resourceID{url, name}] != nil {
+		return woken
+	}
 	if !ib.full {
 		ib.full = true
 		woken = append(woken, ib)

@@ -11,7 +11,11 @@ import (
 func (s *core) respond(now time.Time) (out []*response, again time.Time, err error) {
 	s.table.mu.RLock()
 	defer s.table.mu.RUnlock()
-	s.drain()
+	for s.drain(); s.verdictDue(); s.drain() {
+		s.table.mu.RUnlock()
+		s.judge(now)
+		s.table.mu.RLock()
+	}
 	for _, sub := range s.order {
 		for r := s.next(sub, now); r != nil; r = s.next(sub, now) {
 			out = append(out, r)
@@ -35,7 +39,7 @@ func (s *core) drain() {
 		marked := false
 		for name := range m.names {
 			switch {
-			case !sub.wildcard && !sub.set.has(name):
+			case sub == nil, !sub.wildcard && !sub.set.has(name):
 				continue
 			case sub.kind.whole:
 				sub.touch(name)
@@ -58,7 +62,7 @@ func (s *core) next(sub *subscription, now time.Time) *response {
 	sub.waited, sub.waiting, sub.lingers = sub.waiting, time.Time{}, time.Time{}
 	s.reconsider(sub, now)
 	switch busy := len(sub.flight); {
-	case !sub.full && !sub.bare && len(sub.due) == 0:
+	case !sub.full && !sub.initial && len(sub.due) == 0:
 		return nil
 	case s.catchingUp(sub, now):
 		return nil
@@ -116,10 +120,10 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 		list, size = append(list, res), size+res.size
 		delete(sub.due, name)
 	}
-	if len(list) == 0 && (!sub.bare || len(sub.due) > 0) {
+	if len(list) == 0 && (!sub.initial || len(sub.due) > 0) {
 		return nil
 	}
-	if sub.bare = false; len(sub.due) == 0 {
+	if sub.initial = false; len(sub.due) == 0 {
 		sub.answer = false
 	}
 	if s.incremental && sub.kind.url == ClusterType {
@@ -131,7 +135,7 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 // content returns the answer for a name, or nil if there is none. Incremental streams also get an answer for names that this relay
 // does not know.
 func (s *core) content(sub *subscription, name string) *resource {
-	res := s.table.get(sub.kind.url, name)
+	res := s.table.contentFor(s.inbox, resourceID{sub.kind.url, name})
 	if res == nil && s.incremental {
 		return newMissing(name, nil, s.table.shelf(sub.kind.url).changed)
 	}
@@ -190,6 +194,19 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 // all returns all resources of a whole kind that a stream requests. The list may be shared by all wildcard streams, so it must not
 // be modified.
 func (s *core) all(sub *subscription, sh *shelf) []*resource {
+	list := s.entries(sub, sh)
+	if len(s.inbox.exceptions) == 0 {
+		return list
+	}
+	list = slices.Clone(list)
+	for i, res := range list {
+		list[i] = s.content(sub, res.name)
+	}
+	return list
+}
+
+// entries is like all, without the stream's exceptions.
+func (s *core) entries(sub *subscription, sh *shelf) []*resource {
 	var list []*resource
 	if sub.wildcard {
 		list = sh.all()

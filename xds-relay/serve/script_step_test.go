@@ -33,6 +33,20 @@ func (s *script) step(line string) ([]string, error) {
 			return nil, err
 		}
 		s.now = s.now.Add(d)
+		for _, r := range s.relays {
+			r.table.endLateTrials(s.now)
+		}
+	case "rejected":
+		for _, p := range s.relay(at).table.rejectedPolicies("") {
+			line := fmt.Sprint("< rejected ", p.Service, " ", p.Streams)
+			if p.All {
+				line = "< rejected " + p.Service + " all"
+			}
+			for _, r := range p.By {
+				line += fmt.Sprintf(" %s %s/%s %s", r.Node, shortType(r.Type), r.Name, r.Reason)
+			}
+			s.out = append(s.out, line)
+		}
 	case "quiet", "answer":
 		s.quiet = verb == "quiet"
 	default:

@@ -21,6 +21,7 @@ import (
 //	CLIENT TYPE name ... [version=V] [nonce=N]         a request; the client's own version and nonce if not given
 //	CLIENT ack TYPE | CLIENT nack TYPE reason          answers the oldest unanswered response
 //	CLIENT open [@RELAY] | CLIENT close
+//	rejected                                           shows "< rejected SERVICE all|STREAMS NODE TYPE/name REASON ..." for each policy
 //	after 10s                                          the clock moves
 //	quiet | answer                                     from now on, streams don't check (or check again) what is due
 //	< CLIENT TYPE name=content !name !name=content     everything that the step above sent, in order; !: absent
@@ -28,6 +29,9 @@ import (
 //
 // Names "server/..." exist on demand, and names "gone/..." have a substitute. Content "x@7" has the since 7, and in a listener or
 // route it names cluster x. A response whose version begins with a since is shown as "< CLIENT TYPE @7 ...".
+//
+// "bareRDS/r=orders,1,x" is the bare form x of the route r, for version 1 of the policy of orders. The identity of a client is the first
+// letter of its name.
 type script struct {
 	faults  faults
 	now     time.Time
@@ -57,7 +61,7 @@ type scriptClient struct {
 
 var shortTypes = map[string]string{
 	"LDS": ListenerType, "RDS": RouteType, "CDS": ClusterType, "EDS": EndpointType, "SDS": SecretType,
-	"XDS": "example.com/X",
+	"XDS": "example.com/X", "bareRDS": "bare " + RouteType, "bareCDS": "bare " + ClusterType,
 }
 
 func shortType(url string) string {
@@ -75,7 +79,17 @@ func scriptConfig() Config {
 		Absent:   func(_, name string) ([]byte, bool) { return []byte("refuse"), strings.HasPrefix(name, "gone/") },
 		Since:    scriptSince,
 		Clusters: scriptClusters,
+		Bare:     scriptBare,
 	}}
+}
+
+func scriptBare(kind string, value []byte) (Bare, bool) {
+	url, ok := strings.CutPrefix(kind, "bare ")
+	if !ok || value == nil {
+		return Bare{Type: url}, ok
+	}
+	parts := strings.Split(string(value), ",")
+	return Bare{Type: url, Service: parts[0], Version: parts[1], Body: []byte(parts[2])}, true
 }
 
 // scriptClusters takes the content before its since for the name of a cluster.
@@ -133,6 +147,7 @@ func (s *script) open(name, at string) *scriptClient {
 	cfg.faults = s.faults
 	c.relay = s.relay(at)
 	c.core = newSotw(cfg.withDefaults(), c.relay.table)
+	c.core.inbox.receiver = receiver{number: uint64(slices.Index(s.names, name)), node: name, identity: name[:1]}
 	c.nonces, c.names = make(map[string]string), make(map[string][]string)
 	c.unanswered = make(map[string][]*response)
 	return c

@@ -61,6 +61,10 @@ type core struct {
 	oversized []*oversized
 	// missed contains the waits that ended without success, since the last check.
 	missed []*Miss
+	// search is set while it is unknown which policies the client rejects. cleared contains the resources that it refuses also without
+	// their policies.
+	search  *search
+	cleared map[resourceID]*resource
 }
 
 func newCore(cfg Config, t *table) core {
@@ -103,8 +107,8 @@ type subscription struct {
 
 	// answer says that a request is waiting for its response.
 	answer bool
-	// bare says that the first response to an incremental wildcard must be sent even if it is empty.
-	bare bool
+	// initial says that the first response to an incremental wildcard must be sent even if it is empty.
+	initial bool
 	// full says that the whole set must be sent. It is only for whole kinds. changed contains the names that have changed since the
 	// last response.
 	full    bool
@@ -124,6 +128,8 @@ type subscription struct {
 	shown bool
 	// sent contains the clusters in the last response. kept contains those among them that wait to be removed.
 	sent, kept []*resource
+	// accepted is the last set that the client has accepted. It is only for whole kinds.
+	accepted []*resource
 	// waiting is when a gate began to hold something back. waited is its value before the present check.
 	waiting, waited time.Time
 	// lingers is when removed resources can be left out that still wait for the client's routes. sentAt is the time of the last
@@ -166,6 +172,7 @@ func (s *core) close() {
 		s.budget.release(sub.set)
 		sub.set, sub.wildcard = nil, false
 	}
+	s.table.forget(s.inbox)
 }
 
 func (s *core) subscription(url string) (sub *subscription, first bool, err error) {
@@ -226,6 +233,7 @@ func (s *core) answered(sub *subscription, a answer, names int, now time.Time) *
 		for _, res := range f.resources[:min(len(f.resources), shownNames)] {
 			sub.nack.Names = append(sub.nack.Names, res.name)
 		}
+		s.suspect(sub, f.resources, now)
 		return sub.nack
 	}
 	if len(sub.denied) > 0 {
@@ -234,6 +242,9 @@ func (s *core) answered(sub *subscription, a answer, names int, now time.Time) *
 		}
 	}
 	sub.acked, sub.ackedAt, sub.refused = f.version, now, false
+	if sub.kind.whole {
+		sub.accepted = f.resources
+	}
 	if !f.covers.IsZero() {
 		sub.settled = f.covers
 	}
@@ -308,7 +319,7 @@ func (s *core) subscribe(sub *subscription, names []string, star, wildcard, firs
 		}
 	}
 	if !wildcard {
-		sub.kept, sub.sent = sub.among(sub.kept), sub.among(sub.sent)
+		sub.kept, sub.sent, sub.accepted = sub.among(sub.kept), sub.among(sub.sent), sub.among(sub.accepted)
 	}
 	if wildcard && !sub.wildcard {
 		sub.answer, sub.full = true, sub.kind.whole

@@ -76,7 +76,8 @@ func (s *sotw) greet(sub *subscription, version string, now time.Time) {
 		clear(sub.due)
 		sub.acked, sub.settled = version, s.table.at
 		if sub.kind.url == ClusterType && sub.wildcard {
-			sub.sent = s.table.shelf(sub.kind.url).all()
+			sub.sent = s.all(sub, s.table.shelf(sub.kind.url))
+			sub.accepted = sub.sent
 		}
 		return
 	}

@@ -21,6 +21,11 @@ type table struct {
 	absent   func(typeURL, name string) ([]byte, bool)
 	since    func(typeURL string, body []byte) uint64
 	clusters func(typeURL string, body []byte) []string
+	bareOf   func(kind string, value []byte) (Bare, bool)
+	// forms contains the resources that depend on a policy, and trials the policies with a trial (policy.go).
+	forms    map[resourceID]*forms
+	policies map[policyID]*policy
+	trials   map[*policy]struct{}
 	// epochs says that resources have a since.
 	epochs bool
 	// sunk contains the sets that lost the resource with their highest since. It is empty between batches.
@@ -63,6 +68,7 @@ func newTable(v View, broken faults) *table {
 	t := &table{
 		shelves: make(map[string]*shelf), onDemand: v.OnDemand, absent: v.Absent, since: v.Since, epochs: v.Since != nil,
 		clusters: v.Clusters, sunk: make(map[*interest]struct{}), broken: broken,
+		bareOf: v.Bare, forms: map[resourceID]*forms{}, policies: map[policyID]*policy{}, trials: map[*policy]struct{}{},
 	}
 	if t.since == nil {
 		t.since = func(string, []byte) uint64 { return 0 }
@@ -88,15 +94,16 @@ func (t *table) shelf(url string) *shelf {
 func (t *table) apply(b feed.Batch, now time.Time) []*inbox {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.at = b.To
+	others := t.applyPolicies(b, now)
 	var woken []*inbox
 	if b.Reset {
 		woken = t.sweep(b, now, woken)
 	}
-	for _, r := range b.Records {
+	for _, r := range others {
 		woken = t.put(r, now, woken)
 	}
 	t.raiseSince()
-	t.at = b.To
 	return woken
 }
 

@@ -29,8 +29,9 @@ func (s *core) weighed(sub *subscription) (since, sum uint64) {
 		for _, res := range sub.sent {
 			since, sum = max(since, res.since), sum+res.weight
 		}
+		return since, sum
 	case !sub.wildcard && sub.set != nil:
-		return sub.set.since, sub.set.sum
+		since, sum = sub.set.since, sub.set.sum
 	case sub.wildcard:
 		since, sum = sh.highest(), sh.sum
 		if sub.set == nil {
@@ -40,6 +41,11 @@ func (s *core) weighed(sub *subscription) (since, sum uint64) {
 			if e := sh.entries[name]; !e.live {
 				since, sum = max(since, e.res.since), sum+e.res.weight
 			}
+		}
+	}
+	for id, res := range s.inbox.exceptions {
+		if id.url == sub.kind.url && (sub.wildcard || sub.set.has(id.name)) {
+			sum += res.weight - sh.entries[id.name].res.weight
 		}
 	}
 	return since, sum

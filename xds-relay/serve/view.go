@@ -36,6 +36,9 @@ type View struct {
 	// Clusters returns the names of the clusters that a listener or route names. Clients that subscribe to all clusters get these
 	// first. It is called at most once for each resource, and must be pure, like OnDemand. If it is nil, nothing waits for clusters.
 	Clusters func(typeURL string, body []byte) []string
+	// Bare reads a record of Resources that has the bare form of the resource with the same name, and returns false for other records. The
+	// value is nil if the record was deleted. Bare must be pure, like OnDemand. If it is nil, policies are neither tried nor taken back.
+	Bare func(kind string, value []byte) (Bare, bool)
 }
 
 // Node is the description that a data plane sends of itself. It only decides which view the data plane gets. The identity comes
@@ -73,12 +76,17 @@ func newView(v View, broken faults) *view {
 // run applies changes until stop is closed.
 func (v *view) run(stop <-chan struct{}) {
 	defer v.cursor.Close()
+	var late <-chan time.Time
 	for {
 		select {
 		case <-stop:
 			return
 		case <-v.cursor.Wake():
 			v.pump()
+		case <-late:
+		}
+		if next := v.table.endLateTrials(time.Now()); !next.IsZero() {
+			late = time.After(time.Until(next))
 		}
 	}
 }
@@ -88,9 +96,7 @@ func (v *view) pump() {
 	v.pumping.Lock()
 	defer v.pumping.Unlock()
 	for b, ok := v.cursor.Next(); ok; b, ok = v.cursor.Next() {
-		for _, ib := range v.table.apply(b, time.Now()) {
-			ib.signal()
-		}
+		wake(v.table.apply(b, time.Now()))
 	}
 }
 
