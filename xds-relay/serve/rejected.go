@@ -48,7 +48,7 @@ func (s *Server) RejectedPolicies() (all []RejectedPolicy) {
 // RejectedGauge returns a metric with the number of RejectedPolicies.
 func (s *Server) RejectedGauge() prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "pentad", Subsystem: "xds", Name: "rejected_policies", Help: "Policies that data planes have rejected, counted once for each view.",
+		Name: "pentad_xds_rejected_policies", Help: "Policies that data planes have rejected, counted once for each view.",
 	}, func() float64 { return float64(len(s.RejectedPolicies())) })
 }
 
