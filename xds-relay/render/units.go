@@ -102,7 +102,7 @@ func (t *unitTable) routes() ([]*routev3.Route, string) {
 	var out []*routev3.Route
 	for _, c := range t.cells {
 		if active := t.activeSomewhere(c.cell.Name); active || !broken.has(breakUnnamed) {
-			out = append(out, t.route(anyPath(), exactly(HeaderCell, c.cell.Name), way{cluster: t.clusterOf(c.cell)}))
+			out = append(out, t.route(anyPath(), t.named(c.cell), way{cluster: t.clusterOf(c.cell)}))
 		}
 	}
 	reads, writes := t.spans(t.read), t.spans(t.write)
@@ -189,6 +189,14 @@ func (t *unitTable) those(which func(*catalog.Cell) bool) []cellRendering {
 		}
 	}
 	return out
+}
+
+// named matches calls that name a cell. The C core of gRPC 1.51 rejects string_match, and Envoy warns about the older exact_match.
+func (t *unitTable) named(c *catalog.Cell) *routev3.HeaderMatcher {
+	if t.view.Class != ClassGRPC {
+		return exactly(HeaderCell, c.Name)
+	}
+	return &routev3.HeaderMatcher{Name: HeaderCell, HeaderMatchSpecifier: &routev3.HeaderMatcher_ExactMatch{ExactMatch: c.Name}}
 }
 
 // shards matches calls to the shards of a span. It returns nil if there is only one shard, which calls need not name.

@@ -145,7 +145,8 @@ func matches(m *routev3.RouteMatch, c unitCall) (bool, string) {
 			if err != nil || n < r.GetStart() || n >= r.GetEnd() {
 				return false, ""
 			}
-		case value != h.GetStringMatch().GetExact():
+		//lint:ignore SA1019 older gRPC libraries know only exact_match
+		case value != h.GetExactMatch()+h.GetStringMatch().GetExact():
 			return false, ""
 		}
 	}

@@ -203,54 +203,48 @@ resources:
     routes:
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-a
+        - exact_match: rz01.hz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-b
+        - exact_match: rz01.hz-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.sh-a
+        - exact_match: rz01.sh-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.sh-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz03.sh-a
+        - exact_match: rz03.sh-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz03.sh-b
+        - exact_match: rz03.sh-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-b
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz03.sz-a
+        - exact_match: rz03.sz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sz-a

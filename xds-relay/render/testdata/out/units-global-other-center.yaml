@@ -174,45 +174,40 @@ resources:
     routes:
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: cz-hangzhou.hz-a
+        - exact_match: cz-hangzhou.hz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/cz-hangzhou.hz-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: cz-hangzhou.hz-b
+        - exact_match: cz-hangzhou.hz-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/cz-hangzhou.hz-b
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: cz-shanghai.sh-a
+        - exact_match: cz-shanghai.sh-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/cz-shanghai.sh-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: gz.hz-b
+        - exact_match: gz.hz-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/gz.hz-b
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: gz.sh-b
+        - exact_match: gz.sh-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/gz.sh-b

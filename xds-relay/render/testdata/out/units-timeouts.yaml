@@ -104,9 +104,8 @@ resources:
     routes:
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-a
+        - exact_match: rz01.hz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -116,9 +115,8 @@ resources:
         timeout: 3s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-b
+        - exact_match: rz01.hz-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -128,9 +126,8 @@ resources:
         timeout: 3s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.sh-a
+        - exact_match: rz01.sh-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.sh-a

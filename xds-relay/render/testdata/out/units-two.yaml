@@ -104,27 +104,24 @@ resources:
     routes:
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-a
+        - exact_match: rz01.hz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.hz-b
+        - exact_match: rz01.hz-b
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: rz01.sh-a
+        - exact_match: rz01.sh-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: orders:grpc/rz01.sh-a
@@ -274,18 +271,16 @@ resources:
     routes:
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: mz01.hz-a
+        - exact_match: mz01.hz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: shops:grpc/mz01.hz-a
         timeout: 0s
     - match:
         headers:
-        - name: x-pentad-cell
-          string_match:
-            exact: mz02.sz-a
+        - exact_match: mz02.sz-a
+          name: x-pentad-cell
         prefix: ""
       route:
         cluster: shops:grpc/mz02.sz-a
