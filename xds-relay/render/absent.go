@@ -4,6 +4,8 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"pentad.dev/pentad/federation/catalog"
 )
 
 // nowhere is the cluster in routes that refuse every call. It never exists: the names of clusters contain a colon.
@@ -25,18 +27,23 @@ func Absent(typeURL, name string, v View) (Resource, bool) {
 	var r Resource
 	var err error
 	switch typeURL {
-	case TypeListener, TypeRoute:
+	case TypeListener, TypeRoute, TypeGenericRoute:
 		routes, failed := refuseAll(name)
 		if failed != nil {
 			return Resource{}, false
 		}
-		if typeURL == TypeListener {
+		switch {
+		case typeURL == TypeListener:
 			r, err = inlineListener(name, routes)
-		} else {
+		case typeURL == TypeGenericRoute:
+			r, err = genericRoutes(routes)
+		case v.Class == ClassMOSN:
+			r, err = encode(TypeRoute, name, routeConfiguration(name, mosnRefuse(anyPath(), 503)))
+		default:
 			r, err = encode(TypeRoute, name, routes)
 		}
 	case TypeCluster:
-		r, err = v.cluster(name, nil, connectTimeout)
+		r, err = v.cluster(name, &catalog.Service{}, nil)
 	case TypeEndpoint:
 		r, err = encode(TypeEndpoint, name, &endpointv3.ClusterLoadAssignment{ClusterName: name})
 	default:

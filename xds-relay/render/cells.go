@@ -111,7 +111,7 @@ func cellClusters(s *catalog.Service, p *modelpb.Port, v View, b *builder) {
 		}) {
 			continue
 		}
-		b.add(v.cluster(cellName(s.Name, p, cell.Name), p, connectTimeoutOf(s)))
+		b.add(v.cluster(cellName(s.Name, p, cell.Name), s, p))
 	}
 }
 

@@ -26,6 +26,10 @@ func endpoints(s *catalog.Service, port string, v View) (Resource, error) {
 func assignment(name string, all []*tiers.Tier, v View) (Resource, error) {
 	arranged, state := v.from().Arrange(all)
 	assignment := &endpointv3.ClusterLoadAssignment{ClusterName: name}
+	if v.Class == ClassMOSN {
+		assignment.Endpoints = nearestTier(arranged, state)
+		return encode(TypeEndpoint, name, assignment)
+	}
 	for priority, shares := range arranged {
 		for _, share := range shares {
 			if v.broken.has(breakGaps) {

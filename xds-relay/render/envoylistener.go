@@ -22,7 +22,8 @@ import (
 //
 //	http/127.0.0.1:15001                 HTTP/1.1, HTTP/2 and gRPC, to the service that the host or :authority names
 //	tcp/127.0.0.1:15432/ledger:postgres  all connections to one port of a service
-const listenHTTP, listenTCP = "http", "tcp"
+//	dubbo/127.0.0.1:20880/orders:dubbo   Dubbo calls to one port of a service, each by its routes
+const listenHTTP, listenTCP, listenDubbo = "http", "tcp", "dubbo"
 
 // maxListeners limits the listeners of an Envoy. Each is a port for one more service.
 const maxListeners = 256
@@ -66,15 +67,18 @@ func EgressListener(name string) (Resource, error) {
 		return Resource{}, fmt.Errorf("listener %q: address %q: must be a loopback address with a port, as in 127.0.0.1:15001", name, address)
 	case protocol == listenHTTP && target == "":
 		return httpListener(name, at)
-	case protocol == listenTCP:
+	case protocol == listenTCP || protocol == listenDubbo:
 		service, port, _ := strings.Cut(target, ":")
 		errs := append(model.ValidateServiceName(field.NewPath("service"), service), model.ValidatePortName(field.NewPath("port"), port)...)
 		if len(errs) > 0 {
 			return Resource{}, fmt.Errorf("listener %q: %w", name, errs.ToAggregate())
 		}
+		if protocol == listenDubbo {
+			return dubboListener(name, at, target)
+		}
 		return tcpListener(name, at, target)
 	}
-	return Resource{}, fmt.Errorf("listener %q: must be http/ADDRESS:PORT or tcp/ADDRESS:PORT/SERVICE:PORT-NAME", name)
+	return Resource{}, fmt.Errorf("listener %q: must be http/ADDRESS:PORT or tcp/ADDRESS:PORT/SERVICE:PORT-NAME, or the latter with dubbo", name)
 }
 
 // httpListener leads each request to the routes of the service that it names.

@@ -18,12 +18,8 @@ import (
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
-// adapt changes the routes of a port, which suit gRPC clients, for the class of the view.
-func (v View) adapt(config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port) error {
-	if v.Class != ClassEnvoy {
-		return nil
-	}
-	host := config.GetVirtualHosts()[0]
+// envoyRoutes changes the routes of a port, which suit gRPC clients, for HTTP through Envoy.
+func envoyRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port) error {
 	var err error
 	if host.RetryPolicy, err = retries(); err != nil {
 		return err
@@ -42,7 +38,7 @@ func (v View) adapt(config *routev3.RouteConfiguration, s *catalog.Service, p *m
 			r.Match.Headers = append(r.Match.Headers, safeMethod())
 		}
 		switch {
-		case r.GetTypedPerFilterConfig()[filterFault] == nil:
+		case !refuses(r):
 			out = append(out, r)
 		case i < len(host.GetRoutes())-1 || s.Units.Refused != "" || s.Units.Shards == 1:
 			out = append(out, onlyGRPC(r), refuseHTTP(r, frozen))
@@ -54,11 +50,6 @@ func (v View) adapt(config *routev3.RouteConfiguration, s *catalog.Service, p *m
 	}
 	host.Routes = out
 	return nil
-}
-
-// isRead reports whether a route is for declared read methods: all other routes match any path.
-func isRead(r *routev3.Route) bool {
-	return r.GetMatch().GetPath() != "" || r.GetMatch().GetPrefix() != ""
 }
 
 // onlyGRPC returns a copy of a route that matches only gRPC requests. Routes that refuse by the fault filter need it, because the filter

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,6 +11,8 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/route"
 )
 
@@ -49,11 +52,31 @@ func readPaths(reads []string) []*routev3.RouteMatch {
 	return out
 }
 
+// refuses reports whether a route refuses its calls.
+func refuses(r *routev3.Route) bool { return r.GetTypedPerFilterConfig()[filterFault] != nil }
+
+// isRead reports whether a route is for declared read methods: all other routes match any path.
+func isRead(r *routev3.Route) bool {
+	return r.GetMatch().GetPath() != "" || r.GetMatch().GetPrefix() != ""
+}
+
+// mayBeRPC reports whether the servers at a port may speak Dubbo or Bolt. Many registries can't say so, so this holds for every port that
+// isn't declared as HTTP or gRPC.
+func mayBeRPC(p *modelpb.Port) bool { return model.HTTPVersion(p) == 0 }
+
+// rpcName returns the interface and the method in a match of readPaths. The method is empty if the match is for all methods.
+func rpcName(read *routev3.RouteMatch) (service, method string) {
+	service, method, _ = strings.Cut(cmp.Or(read.GetPath(), read.GetPrefix())[1:], "/")
+	return service, method
+}
+
 // exactly matches a header with exactly this value.
 func exactly(header, value string) *routev3.HeaderMatcher {
-	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{
-		StringMatch: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: value}},
-	}}
+	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: equalTo(value)}}
+}
+
+func equalTo(value string) *matcherv3.StringMatcher {
+	return &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: value}}
 }
 
 // within matches a header whose number is at least start and less than end. If a header occurs twice, gRPC joins the values, which

@@ -67,9 +67,10 @@ func likenessOf(before rendering, s *catalog.Service, v View) likeness {
 	}
 	ports := portsAlike(before.service, s)
 	shape := ports && before.service.Policy == s.Policy && v.hasUnits(before.service) == v.hasUnits(s)
+	balanced := v.balancing(before.service) == v.balancing(s)
 	return likeness{
 		listeners: ports,
-		clusters: shape && slices.EqualFunc(unitCells(before.service), unitCells(s), func(a, b *catalog.Cell) bool {
+		clusters: shape && balanced && slices.EqualFunc(unitCells(before.service), unitCells(s), func(a, b *catalog.Cell) bool {
 			return a.Name == b.Name
 		}),
 		routes: shape && before.service.Units.Alike(s.Units),

@@ -56,11 +56,11 @@ func assignments(s *catalog.Service, v View) ([]Resource, error) {
 	return b.done(s)
 }
 
-// clusters renders the clusters of each port. They depend on ports, policy and candidate cells.
+// clusters renders the clusters of each port. They depend on ports, policy and candidate cells, and for MOSN on weights.
 func clusters(s *catalog.Service, v View) ([]Resource, error) {
 	b := builder{}
 	for _, p := range s.Ports {
-		b.add(v.cluster(portName(s.Name, p), p, connectTimeoutOf(s)))
+		b.add(v.cluster(portName(s.Name, p), s, p))
 		if v.hasUnits(s) {
 			cellClusters(s, p, v, &b)
 		}
@@ -74,12 +74,10 @@ func routes(s *catalog.Service, cells []cellRendering, v View) (_ []Resource, re
 	b := builder{}
 	for i, p := range s.Ports {
 		if !v.hasUnits(s) {
-			b.add(plainRoute(s, p, v))
+			plainRoute(s, p, v, &b)
 			continue
 		}
-		r, why, err := unitRoute(s, i, cells, v)
-		b.add(r, err)
-		refused = cmp.Or(refused, why)
+		refused = cmp.Or(refused, unitRoute(s, i, cells, v, &b))
 	}
 	resources, err := b.done(s)
 	return resources, refused, err
@@ -88,9 +86,12 @@ func routes(s *catalog.Service, cells []cellRendering, v View) (_ []Resource, re
 // listeners renders the names by which callers know the service. They depend only on its ports.
 func listeners(s *catalog.Service, v View) ([]Resource, error) {
 	b := builder{}
-	if v.Class == ClassEnvoy {
+	switch v.Class {
+	case ClassEnvoy:
 		scopes(s, &b)
 		return b.done(s)
+	case ClassMOSN: // its bootstrap names the routes
+		return nil, nil
 	}
 	for i, p := range s.Ports {
 		if i == 0 {
@@ -132,7 +133,7 @@ func (b *builder) add(r Resource, err error) {
 	}
 }
 
-func plainRoute(s *catalog.Service, p *modelpb.Port, v View) (Resource, error) {
+func plainRoute(s *catalog.Service, p *modelpb.Port, v View, b *builder) {
 	name := portName(s.Name, p)
 	action := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: name}}
 	setTimeout(action, s.Policy)
@@ -140,10 +141,24 @@ func plainRoute(s *catalog.Service, p *modelpb.Port, v View) (Resource, error) {
 		Match:  anyPath(),
 		Action: &routev3.Route_Route{Route: action},
 	})
-	if err := v.adapt(config, s, p); err != nil {
-		return Resource{}, err
+	v.addRoutes(b, config, s, p, Name{TypeCluster, name}, Name{TypeEndpoint, name})
+}
+
+// addRoutes converts the routes of a port, which suit gRPC clients, for the class of the view, and adds the result. It changes config.
+func (v View) addRoutes(b *builder, config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port, needs ...Name) {
+	host := config.GetVirtualHosts()[0]
+	switch v.Class {
+	case ClassEnvoy:
+		if mayBeRPC(p) {
+			b.add(genericRoutes(config, needs...))
+		}
+		if err := envoyRoutes(host, s, p); err != nil {
+			b.err = err
+		}
+	case ClassMOSN:
+		host.Routes = mosnRoutes(host.GetRoutes(), s, p)
 	}
-	return encode(TypeRoute, name, config, Name{TypeCluster, name}, Name{TypeEndpoint, name})
+	b.add(encode(TypeRoute, config.GetName(), config, needs...))
 }
 
 // setTimeout limits the duration of a whole call. gRPC uses max_stream_duration, where grpc_timeout_header_max lets a shorter
@@ -186,8 +201,9 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 }
 
 // cluster renders the cluster of a port, or of one of its cells.
-func (v View) cluster(name string, p *modelpb.Port, connect time.Duration) (Resource, error) {
-	c := edsCluster(name, connect)
+func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port) (Resource, error) {
+	c := edsCluster(name, connectTimeoutOf(s))
+	c.LbPolicy = v.balancing(s)
 	if v.Class == ClassEnvoy {
 		if err := proxied(c, p); err != nil {
 			return Resource{}, err
@@ -202,8 +218,7 @@ func edsCluster(name string, connect time.Duration) *clusterv3.Cluster {
 		ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_EDS},
 		EdsClusterConfig:     &clusterv3.Cluster_EdsClusterConfig{EdsConfig: ads()},
 		ConnectTimeout:       durationpb.New(connect),
-		// In gRPC, this selects localities by weight, and uses round robin in each. Proxies need LocalityConfigSpecifier for that.
-		LbPolicy: clusterv3.Cluster_ROUND_ROBIN,
+		// With ROUND_ROBIN, gRPC selects localities by weight. Envoy needs this for that.
 		CommonLbConfig: &clusterv3.Cluster_CommonLbConfig{
 			LocalityConfigSpecifier: &clusterv3.Cluster_CommonLbConfig_LocalityWeightedLbConfig_{
 				LocalityWeightedLbConfig: &clusterv3.Cluster_CommonLbConfig_LocalityWeightedLbConfig{},

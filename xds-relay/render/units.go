@@ -52,7 +52,7 @@ type way struct {
 //  4. everything else is refused, including calls without a shard.
 //
 // The returned reason says why all calls to the port are refused. Otherwise it is empty.
-func unitRoute(s *catalog.Service, i int, cells []cellRendering, v View) (Resource, string, error) {
+func unitRoute(s *catalog.Service, i int, cells []cellRendering, v View, b *builder) string {
 	name := portName(s.Name, s.Ports[i])
 	needs := []Name{{TypeCluster, name}, {TypeEndpoint, name}}
 	t := unitTable{service: s, port: i, cells: cells, view: v}
@@ -67,17 +67,15 @@ func unitRoute(s *catalog.Service, i int, cells []cellRendering, v View) (Resour
 	}
 	last, err := t.refuse(name)
 	if err != nil {
-		return Resource{}, "", err
+		b.err = err
+		return ""
 	}
 	config := routeConfiguration(name, append(routes, last)...)
 	if since := s.Units.Since(); since > 0 && reason == "" {
 		config.Metadata = sinceMetadata(since)
 	}
-	if err := v.adapt(config, s, s.Ports[i]); err != nil {
-		return Resource{}, "", err
-	}
-	r, err := encode(TypeRoute, name, config, needs...)
-	return r, reason, err
+	v.addRoutes(b, config, s, s.Ports[i], needs...)
+	return reason
 }
 
 // unitTable creates the routes of one port.
@@ -250,13 +248,19 @@ func sinceMetadata(since uint64) *corev3.Metadata {
 // Since returns the highest since of the ownership map in a resource's Body: the part of its version that has an order (rule 7). It
 // returns 0 for resources without one: other types, services without units, and services to which all calls are refused.
 func Since(typeURL string, body []byte) uint64 {
-	if typeURL != TypeRoute {
-		return 0
-	}
 	// A body may have thousands of routes, and Since is called for each one that changes. So it decodes only the metadata.
 	const metadataOfRoutes = 17
+	var encoded []byte
+	switch typeURL {
+	case TypeRoute:
+		encoded = lastField(lastField(body, valueOfAny), metadataOfRoutes)
+	case TypeGenericRoute:
+		encoded = genericMetadata(lastField(body, valueOfAny))
+	default:
+		return 0
+	}
 	metadata := &corev3.Metadata{}
-	if proto.Unmarshal(lastField(lastField(body, valueOfAny), metadataOfRoutes), metadata) != nil {
+	if proto.Unmarshal(encoded, metadata) != nil {
 		return 0
 	}
 	text := metadata.GetFilterMetadata()[sinceKey].GetFields()[sinceField].GetStringValue()
@@ -269,11 +273,23 @@ func Since(typeURL string, body []byte) uint64 {
 
 // Clusters returns the names of the clusters in a resource's Body. Only routes name clusters.
 func Clusters(typeURL string, body []byte) []string {
+	var names []string
+	switch typeURL {
+	case TypeRoute:
+		names = httpClusters(lastField(body, valueOfAny))
+	case TypeGenericRoute:
+		names = genericClusters(lastField(body, valueOfAny))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// httpClusters returns the clusters that an encoded RouteConfiguration names.
+func httpClusters(encoded []byte) (names []string) {
 	config := &routev3.RouteConfiguration{}
-	if typeURL != TypeRoute || proto.Unmarshal(lastField(body, valueOfAny), config) != nil {
+	if proto.Unmarshal(encoded, config) != nil {
 		return nil
 	}
-	var names []string
 	for _, host := range config.GetVirtualHosts() {
 		for _, r := range host.GetRoutes() {
 			if name := r.GetRoute().GetCluster(); name != "" {
@@ -281,8 +297,7 @@ func Clusters(typeURL string, body []byte) []string {
 			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
 
 // valueOfAny is the number of the field value in google.protobuf.Any.

@@ -19,6 +19,8 @@ const (
 	ClassGRPC Class = iota + 1
 	// ClassEnvoy contains Envoys that are egress proxies of applications (envoy.go).
 	ClassEnvoy
+	// ClassMOSN contains MOSNs that are egress proxies of applications (mosn.go).
+	ClassMOSN
 )
 
 func (c Class) String() string {
@@ -27,6 +29,8 @@ func (c Class) String() string {
 		return "grpc"
 	case ClassEnvoy:
 		return "envoy"
+	case ClassMOSN:
+		return "mosn"
 	}
 	return fmt.Sprintf("class(%d)", int(c))
 }
@@ -49,8 +53,8 @@ func (v View) from() tiers.From {
 // Validate returns an error for the first wrong field.
 func (v View) Validate() error {
 	switch {
-	case v.Class != ClassGRPC && v.Class != ClassEnvoy:
-		return fmt.Errorf("view.class: unsupported value %s: must be %s or %s", v.Class, ClassGRPC, ClassEnvoy)
+	case v.Class < ClassGRPC || v.Class > ClassMOSN:
+		return fmt.Errorf("view.class: unsupported value %s: must be %s, %s or %s", v.Class, ClassGRPC, ClassEnvoy, ClassMOSN)
 	case v.Region == "":
 		return fmt.Errorf("view.region: required: the region of the data planes")
 	case v.Center == "":
@@ -66,6 +70,8 @@ const (
 	TypeCluster  = "type.googleapis.com/envoy.config.cluster.v3.Cluster"
 	TypeEndpoint = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
 	TypeScope    = "type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration" // only for Envoy
+	// TypeGenericRoute has the routes of Dubbo calls through Envoy.
+	TypeGenericRoute = "type.googleapis.com/envoy.extensions.filters.network.generic_proxy.v3.RouteConfiguration"
 )
 
 // Name identifies a resource.

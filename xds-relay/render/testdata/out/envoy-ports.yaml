@@ -319,6 +319,16 @@ resources:
       route:
         cluster: orders.shop:http
         timeout: 0s
+- '@type': type.googleapis.com/envoy.extensions.filters.network.generic_proxy.v3.RouteConfiguration
+  name: orders.shop:db
+  routes:
+    on_no_match:
+      action:
+        name: route
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.filters.network.generic_proxy.action.v3.RouteAction
+          cluster: orders.shop:db
+          timeout: 0s
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:db
   virtual_hosts:
@@ -347,6 +357,16 @@ resources:
       route:
         cluster: orders.shop:db
         timeout: 0s
+- '@type': type.googleapis.com/envoy.extensions.filters.network.generic_proxy.v3.RouteConfiguration
+  name: orders.shop:any
+  routes:
+    on_no_match:
+      action:
+        name: route
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.filters.network.generic_proxy.action.v3.RouteAction
+          cluster: orders.shop:any
+          timeout: 0s
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:any
   virtual_hosts:
