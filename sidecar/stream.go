@@ -36,7 +36,7 @@ func (s *streams) StreamAggregatedResources(client grpc.BidiStreamingServer[disc
 	return handle(s, client, variant[discovery.DiscoveryRequest, discovery.DiscoveryResponse]{
 		open: discovery.AggregatedDiscoveryServiceClient.StreamAggregatedResources,
 		begin: func(q *discovery.DiscoveryRequest) (string, bool) {
-			return q.GetNode().GetUserAgentName(), q.GetVersionInfo() != ""
+			return serve.Agent(q.GetNode()), q.GetVersionInfo() != ""
 		},
 		request: (*record).request, answer: (*record).answer, fromDisk: (*serve.Server).StreamAggregatedResources,
 	})
@@ -47,7 +47,7 @@ func (s *streams) DeltaAggregatedResources(client grpc.BidiStreamingServer[disco
 	return handle(s, client, variant[discovery.DeltaDiscoveryRequest, discovery.DeltaDiscoveryResponse]{
 		open: discovery.AggregatedDiscoveryServiceClient.DeltaAggregatedResources,
 		begin: func(q *discovery.DeltaDiscoveryRequest) (string, bool) {
-			return q.GetNode().GetUserAgentName(), len(q.GetInitialResourceVersions()) > 0
+			return serve.Agent(q.GetNode()), len(q.GetInitialResourceVersions()) > 0
 		},
 		request: (*record).requestDelta, answer: (*record).answerDelta, fromDisk: (*serve.Server).DeltaAggregatedResources,
 	})

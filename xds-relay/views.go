@@ -39,6 +39,10 @@ func classes(at process.Place) []class {
 			takes:     func(n serve.Node) bool { return n.Agent == "envoy" },
 			listeners: func(n serve.Node) ([]string, error) { return render.Listeners(n.Metadata) },
 		},
+		{
+			view:  render.View{Class: render.ClassMOSN, Region: at.Region, Center: at.Center},
+			takes: func(n serve.Node) bool { return n.Agent == serve.MOSN },
+		},
 	}
 }
 

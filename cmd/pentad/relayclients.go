@@ -147,6 +147,9 @@ var typeColumns = []struct{ url, title string }{
 }
 
 func typeName(url string) string {
+	if url == serve.GenericRouteType {
+		return "dubbo routes"
+	}
 	for _, c := range typeColumns {
 		if c.url == url {
 			return strings.ToLower(c.title)

@@ -62,7 +62,7 @@ func (s *core) holds(sub *subscription, p feed.Position, now time.Time, types ..
 // have the clusters of the new ones (gRFC A74). So a cluster stays for Linger after routes were sent, or until the client stops
 // requesting it.
 func (s *core) named(sub *subscription, p feed.Position, now time.Time) bool {
-	if s.holds(sub, p, now, RouteType, ListenerType) {
+	if s.holds(sub, p, now, RouteType, GenericRouteType, ListenerType) {
 		return true
 	}
 	if s.gated() {

@@ -62,6 +62,7 @@ type scriptClient struct {
 var shortTypes = map[string]string{
 	"LDS": ListenerType, "RDS": RouteType, "CDS": ClusterType, "EDS": EndpointType, "SDS": SecretType,
 	"XDS": "example.com/X", "bareRDS": "bare " + RouteType, "bareCDS": "bare " + ClusterType,
+	"GRDS": GenericRouteType,
 }
 
 func shortType(url string) string {
@@ -148,6 +149,7 @@ func (s *script) open(name, at string) *scriptClient {
 	c.relay = s.relay(at)
 	c.core = newSotw(cfg.withDefaults(), c.relay.table)
 	c.core.inbox.receiver = receiver{number: uint64(slices.Index(s.names, name)), node: name, identity: name[:1]}
+	c.core.mosn = name == MOSN
 	c.nonces, c.names = make(map[string]string), make(map[string][]string)
 	c.unanswered = make(map[string][]*response)
 	return c

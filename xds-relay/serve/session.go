@@ -48,6 +48,8 @@ type core struct {
 	units  int
 	// incremental says that responses contain only changes, for every type, and the names of removed resources.
 	incremental bool
+	// mosn says that the client is a MOSN (see mosn.go).
+	mosn bool
 
 	// listeners are the names that a request for all listeners means, or nil for all.
 	listeners []string
@@ -75,6 +77,7 @@ func (s *core) shared() *core { return s }
 
 // begin takes from the first request what depends on the data plane.
 func (s *core) begin(v View, n Node) (err error) {
+	s.mosn = n.Agent == MOSN
 	if v.Listeners == nil {
 		return nil
 	}
@@ -183,6 +186,9 @@ func (s *core) subscription(url string) (sub *subscription, first bool, err erro
 	if sub.kind.label == "" {
 		return nil, false, status.Errorf(codes.InvalidArgument, "type_url: %.200q is not a type that relays serve: they serve the "+
 			"listeners, routes, clusters and endpoints of xDS v3, so remove the others from the client's configuration", url)
+	}
+	if s.mosn && url == RouteType {
+		sub.kind.whole = true
 	}
 	if s.incremental {
 		sub.kind.whole, sub.kind.incremental = false, true

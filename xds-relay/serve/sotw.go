@@ -70,7 +70,7 @@ func (s *sotw) repeat(sub *subscription) {
 func (s *sotw) greet(sub *subscription, version string, now time.Time) {
 	s.table.mu.RLock()
 	defer s.table.mu.RUnlock()
-	same := version != "" && version == s.version(sub)
+	same := version != "" && version == s.version(sub) && !s.mosn
 	if same && sub.kind.whole && sub.wildcard && sub.set == nil || same && s.cfg.faults.suppressOnNewStream {
 		sub.answer, sub.full, sub.changed, sub.shown = false, false, nil, true
 		clear(sub.due)

@@ -8,6 +8,8 @@ const (
 	EndpointType = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
 	ScopeType    = "type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration"
 	SecretType   = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret"
+	// GenericRouteType has the routes of Envoy's generic_proxy, for Dubbo.
+	GenericRouteType = "type.googleapis.com/envoy.extensions.filters.network.generic_proxy.v3.RouteConfiguration"
 )
 
 // kind is how responses of one resource type behave.
@@ -45,7 +47,7 @@ func kindOf(url string) kind {
 		return kind{url: url, label: "EDS", urgent: true, rank: 2}
 	case ListenerType:
 		return kind{url: url, label: "LDS", whole: true, wildcard: true, gated: true, rank: 4}
-	case RouteType:
+	case RouteType, GenericRouteType:
 		return kind{url: url, label: "RDS", gated: true, owned: true, rank: 5}
 	case ScopeType: // names routes, which the client requests when it has the scope
 		return kind{url: url, label: "SRDS", whole: true, wildcard: true, rank: 6}

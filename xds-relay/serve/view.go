@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -56,7 +57,8 @@ type Node struct {
 
 func nodeOf(n *corev3.Node) Node {
 	return Node{
-		Agent: n.GetUserAgentName(), Center: n.GetLocality().GetZone(), Features: n.GetClientFeatures(), Metadata: n.GetMetadata().AsMap(),
+		Agent: Agent(n), Center: cmp.Or(n.GetLocality().GetZone(), declared(n, "center")),
+		Features: n.GetClientFeatures(), Metadata: n.GetMetadata().AsMap(),
 	}
 }
 
