@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -21,15 +20,12 @@ type EnvoyConfig struct {
 	// Listen is where applications reach all services over HTTP/1.1, HTTP/2 and gRPC. Admin is where Envoy answers operators. Both are
 	// loopback addresses with a port, because neither uses TLS.
 	Listen, Admin string
-	// TCP has a port for each service that applications reach over plain TCP, in the form PORT=SERVICE:PORT-NAME. The ports are on the
-	// address of Listen.
-	TCP []string
+	// TCP and Dubbo have a port for each service that applications reach over plain TCP or Dubbo, in the form PORT=SERVICE:PORT-NAME. The
+	// ports are on the address of Listen.
+	TCP, Dubbo []string
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
 	Secrets string
 }
-
-// maxTCP limits the TCP ports of an Envoy.
-const maxTCP = 255
 
 // Names of the files and secrets with which Envoy reads the certificates.
 const certificateSecret, authoritiesSecret = "certificate", "authorities"
@@ -95,29 +91,12 @@ func (c EnvoyConfig) validate() ([]string, error) {
 	if c.Certificates == nil && c.Secrets != "" {
 		errs = append(errs, field.Invalid(field.NewPath("secrets"), c.Secrets, "must be empty without certificates: no file would be written there"))
 	}
-	if len(c.TCP) > maxTCP {
-		errs = append(errs, field.TooMany(field.NewPath("tcp"), len(c.TCP), maxTCP))
+	own := ports{host: listen.Addr(), taken: []netip.AddrPort{listen, admin}}
+	names := []string{"http/" + listen.String()}
+	for _, p := range slices.Concat(own.parse("tcp", c.TCP), own.parse("dubbo", c.Dubbo)) {
+		names = append(names, p.name())
 	}
-	names, taken := []string{"http/" + listen.String()}, []uint16{listen.Port()}
-	if admin.Addr() == listen.Addr() {
-		taken = append(taken, admin.Port())
-	}
-	for i, text := range c.TCP {
-		at := field.NewPath("tcp").Index(i)
-		number, target, _ := strings.Cut(text, "=")
-		port, err := strconv.ParseUint(number, 10, 16)
-		service, name, _ := strings.Cut(target, ":")
-		switch {
-		case err != nil || port == 0:
-			errs = append(errs, field.Invalid(at, text, "must begin with a port from 1 to 65535, as in 15432=ledger:postgres"))
-		case len(validation.IsDNS1123Subdomain(service)) > 0 || len(validation.IsDNS1123Label(name)) > 0:
-			errs = append(errs, field.Invalid(at, text, "must name a service and the name of its port, as in 15432=ledger:postgres"))
-		case slices.Contains(taken, uint16(port)):
-			errs = append(errs, field.Invalid(at, text, fmt.Sprintf("port %d is taken by another listener of this Envoy", port)))
-		}
-		taken = append(taken, uint16(port))
-		names = append(names, "tcp/"+netip.AddrPortFrom(listen.Addr(), uint16(port)).String()+"/"+target)
-	}
+	errs = append(errs, own.errs...)
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), errs.ToAggregate()}); err != nil {
 		return nil, err
 	}

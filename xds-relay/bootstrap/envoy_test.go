@@ -1,8 +1,6 @@
 package bootstrap_test
 
 import (
-	"bytes"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,22 +37,7 @@ func TestEnvoyGolden(t *testing.T) {
 			}
 			files["envoy.json"] = text
 			for file, got := range files {
-				golden := filepath.Join("testdata", folder, file)
-				if *rewrite {
-					if err := os.MkdirAll(filepath.Dir(golden), 0o755); err != nil {
-						t.Fatal(err)
-					}
-					if err := os.WriteFile(golden, got, 0o644); err != nil {
-						t.Fatal(err)
-					}
-				}
-				want, err := os.ReadFile(golden)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if !bytes.Equal(got, want) {
-					t.Errorf("%s differs (go test -update writes it again):\n%s", golden, got)
-				}
+				checkGolden(t, filepath.Join("testdata", folder, file), got)
 			}
 		})
 	}
@@ -76,6 +59,7 @@ func TestABadEnvoyConfigIsRefusedWithFieldAndValue(t *testing.T) {
 		"port of --listen":      {tcp("15001=a:b"), []string{"tcp[0]", "15001 is taken"}},
 		"port of --admin":       {tcp("15000=a:b"), []string{"tcp[0]", "15000 is taken"}},
 		"too many":              {tcp(slices.Repeat([]string{"1=a:b"}, 256)...), []string{"tcp", "at most 255"}},
+		"port of --tcp":         {func(c *bootstrap.EnvoyConfig) { c.TCP, c.Dubbo = []string{"1=a:b"}, []string{"1=a:c"} }, []string{"dubbo[0]", "1 is taken"}},
 		"secrets only":          {func(c *bootstrap.EnvoyConfig) { c.Secrets = "/x" }, []string{"secrets", "/x"}},
 		"two mistakes are both": {func(c *bootstrap.EnvoyConfig) { c.Listen, c.Region = "x", "" }, []string{"listen", "region"}},
 	} {
