@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -149,4 +150,23 @@ func TestSlowStreamDelaysNoOther(t *testing.T) {
 	if len(got) > 4 {
 		t.Fatalf("%d responses to a slow client", len(got))
 	}
+}
+
+// The second response to a client that doesn't read blocks in gRPC.
+func TestAClientThatNeverReadsBlocksNeitherItsConnectionNorTheShutdown(t *testing.T) {
+	big := strings.Repeat("x", 500<<10)
+	r := startRelay(t, newLog(t, text(t, EndpointType, "e", big), text(t, RouteType, "r", big)), "", nil)
+	conn := r.dial(grpc.WithStaticStreamWindowSize(64 << 10))
+	stuck := openStream(t, conn)
+	stuck.ask("stuck", EndpointType, "", "", "e")
+	stuck.ask("", RouteType, "", "", "r")
+	waitFor(t, func() bool {
+		all := r.server.Streams()
+		return len(all) == 1 && len(all[0].Types) == 2 && all[0].Types[1].Unanswered == 1
+	})
+	other := openStream(t, conn)
+	other.ask("other", EndpointType, "", "", "e")
+	other.receive()
+	r.end()
+	stuck.ended(codes.Unavailable) // and not by its deadline
 }

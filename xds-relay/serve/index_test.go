@@ -58,10 +58,6 @@ func TestOnlyTheInterestedAreWoken(t *testing.T) {
 	if n := len(commit(feed.Change{Kind: EndpointType, Key: "all", Value: []byte("1")})); n != 90 {
 		t.Errorf("%d woken, want the 90 that are not awake", n)
 	}
-	// A signal never waits for the stream.
-	for range 3 {
-		cores[0].inbox.signal()
-	}
 	for _, core := range cores {
 		core.close()
 	}

@@ -155,10 +155,10 @@ func hashNames(names []string) uint64 {
 // however often that changes, so a slow stream needs no more memory than its subscription.
 type inbox struct {
 	receiver
-	// wake receives a value after changes were marked. Several changes may cause only one value.
-	wake  chan struct{}
-	marks map[string]*mark
-	full  bool // some changes are marked
+	// signal wakes the stream without blocking.
+	signal func()
+	marks  map[string]*mark
+	full   bool // some changes are marked
 }
 
 // mark contains the changes in one type. It is empty after it was drained.
@@ -169,7 +169,7 @@ type mark struct {
 }
 
 func newInbox() *inbox {
-	return &inbox{wake: make(chan struct{}, 1), marks: make(map[string]*mark)}
+	return &inbox{signal: func() {}, marks: make(map[string]*mark)}
 }
 
 // mark records a change, unless the stream has an exception for the name. If the inbox was empty, it is appended to woken.
@@ -191,12 +191,4 @@ func (ib *inbox) mark(url, name string, now time.Time, woken []*inbox) []*inbox 
 	}
 	m.names[name] = struct{}{}
 	return woken
-}
-
-// signal wakes the stream without blocking.
-func (ib *inbox) signal() {
-	select {
-	case ib.wake <- struct{}{}:
-	default:
-	}
 }

@@ -140,9 +140,9 @@ type rawStream struct {
 	discovery.AggregatedDiscoveryService_StreamAggregatedResourcesClient
 }
 
-func (r *testRelay) dial() *grpc.ClientConn {
+func (r *testRelay) dial(options ...grpc.DialOption) *grpc.ClientConn {
 	r.t.Helper()
-	conn, err := grpc.NewClient(r.address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(r.address, append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		r.t.Fatal(err)
 	}

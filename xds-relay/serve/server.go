@@ -29,6 +29,7 @@ type Server struct {
 
 	mu      sync.Mutex
 	streams map[*stream]struct{}
+	senders map[connection]*sender
 	lastID  uint64
 	closing bool
 	// running counts the goroutines of streams.
@@ -46,6 +47,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("serve: register metrics: %w", err)
 	}
 	s := &Server{cfg: cfg, metrics: m, complaints: rate.NewLimiter(5, 20), streams: make(map[*stream]struct{})}
+	s.senders = make(map[connection]*sender)
 	s.budgets = budgets{bytes: cfg.IdentityBytes, rate: requestRate, burst: requestBurst}
 	s.views = views{usual: newView(cfg.View, cfg.faults), chosen: map[*View]*view{}, stop: make(chan struct{})}
 	return s, nil
@@ -88,34 +90,44 @@ func (s *Server) drain() {
 	}
 	for i, st := range all {
 		time.Sleep(time.Until(start.Add(spread * time.Duration(i) / time.Duration(len(all)))))
-		st.stop()
+		st.end(errStopping)
 	}
 	s.running.Wait()
 }
 
-// admit adds a stream. It returns false if the server is closing.
-func (s *Server) admit(st *stream) bool {
+// admit adds a stream, unless the server is closing.
+func (s *Server) admit(st *stream) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
-		return false
+		return errStopping
 	}
+	if st.sender = s.senders[st.connection]; st.sender == nil {
+		st.sender = &sender{running: &s.running}
+		s.senders[st.connection] = st.sender
+	}
+	st.sender.attach(1)
 	s.lastID++
 	st.id = s.lastID
 	s.streams[st] = struct{}{}
 	s.running.Add(1)
 	s.metrics.streams.Inc()
-	return true
+	return nil
 }
 
 func (s *Server) dismiss(st *stream) {
 	st.mu.Lock()
 	if st.core != nil {
 		st.core.close()
+		st.core = nil
 	}
+	st.wakeAt(time.Time{})
 	st.mu.Unlock()
 	s.mu.Lock()
 	delete(s.streams, st)
+	if st.sender.attach(-1) == 0 {
+		delete(s.senders, st.connection)
+	}
 	s.mu.Unlock()
 	s.metrics.streams.Dec()
 	s.running.Done()
