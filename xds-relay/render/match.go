@@ -75,6 +75,11 @@ func exactly(header, value string) *routev3.HeaderMatcher {
 	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: equalTo(value)}}
 }
 
+// exactMatch is like exactly, in the older form. MOSN and the C core of gRPC 1.51 know no other, and Envoy warns about it.
+func exactMatch(header, value string) *routev3.HeaderMatcher {
+	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_ExactMatch{ExactMatch: value}}
+}
+
 func equalTo(value string) *matcherv3.StringMatcher {
 	return &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: value}}
 }

@@ -53,7 +53,7 @@ func mosnMatch(match *routev3.RouteMatch) *routev3.RouteMatch {
 		if shards := h.GetRangeMatch(); shards != nil {
 			out.Headers = append(out.Headers, mosnRegex(h.GetName(), numbersIn(shards)))
 		} else {
-			out.Headers = append(out.Headers, mosnExact(h.GetName(), h.GetStringMatch().GetExact()))
+			out.Headers = append(out.Headers, exactMatch(h.GetName(), h.GetStringMatch().GetExact()))
 		}
 	}
 	return out
@@ -64,7 +64,7 @@ func mosnReads(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch 
 	if p.GetProtocol() == modelpb.Protocol_PROTOCOL_GRPC {
 		return []*routev3.RouteMatch{read}
 	}
-	out := []*routev3.RouteMatch{also(read, mosnExact(":method", "GET")), also(read, mosnExact(":method", "HEAD"))}
+	out := []*routev3.RouteMatch{also(read, exactMatch(":method", "GET")), also(read, exactMatch(":method", "HEAD"))}
 	if model.HTTPVersion(p) != 1 {
 		out = append(out, also(read, mosnRegex("content-type", "^application/grpc")))
 	}
@@ -78,7 +78,7 @@ func mosnReads(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch 
 		if method == "" {
 			out = append(out, also(call, mosnRegex(header, ".")))
 		} else {
-			out = append(out, also(call, mosnExact(header, method)))
+			out = append(out, also(call, exactMatch(header, method)))
 		}
 	}
 	return out
@@ -107,10 +107,6 @@ func mosnForward(match *routev3.RouteMatch, to *routev3.RouteAction) *routev3.Ro
 // mosnRefuse answers with a status of HTTP, which MOSN translates for Dubbo and Bolt. A body would corrupt the answers of these.
 func mosnRefuse(match *routev3.RouteMatch, status uint32) *routev3.Route {
 	return &routev3.Route{Match: match, Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: status}}}
-}
-
-func mosnExact(header, value string) *routev3.HeaderMatcher {
-	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_ExactMatch{ExactMatch: value}}
 }
 
 // mosnRegex matches a header whose value contains a match of the expression.

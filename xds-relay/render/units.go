@@ -189,12 +189,12 @@ func (t *unitTable) those(which func(*catalog.Cell) bool) []cellRendering {
 	return out
 }
 
-// named matches calls that name a cell. The C core of gRPC 1.51 rejects string_match, and Envoy warns about the older exact_match.
+// named matches calls that name a cell.
 func (t *unitTable) named(c *catalog.Cell) *routev3.HeaderMatcher {
 	if t.view.Class != ClassGRPC {
 		return exactly(HeaderCell, c.Name)
 	}
-	return &routev3.HeaderMatcher{Name: HeaderCell, HeaderMatchSpecifier: &routev3.HeaderMatcher_ExactMatch{ExactMatch: c.Name}}
+	return exactMatch(HeaderCell, c.Name)
 }
 
 // shards matches calls to the shards of a span. It returns nil if there is only one shard, which calls need not name.
@@ -214,6 +214,12 @@ func (t *unitTable) route(match *routev3.RouteMatch, header *routev3.HeaderMatch
 	setTimeout(action, t.service.Policy)
 	if header != nil {
 		match.Headers = []*routev3.HeaderMatcher{header}
+	}
+	if shards := header.GetRangeMatch(); shards != nil && t.view.Class == ClassGRPC {
+		// gRPC Java includes the end in a range, which is the first shard of the next one (rule 17).
+		notEnd := exactMatch(HeaderShard, strconv.FormatInt(shards.GetEnd(), 10))
+		notEnd.InvertMatch = true
+		match.Headers = append(match.Headers, notEnd)
 	}
 	out := &routev3.Route{Match: match, Action: &routev3.Route_Route{Route: action}}
 	if w.abort {

@@ -131,22 +131,23 @@ func matches(m *routev3.RouteMatch, c unitCall) (bool, string) {
 	default:
 		return false, fmt.Sprintf("path specifier %T", p)
 	}
-	for _, h := range m.GetHeaders() {
+	for i, h := range m.GetHeaders() {
 		values := map[string][]string{"x-pentad-shard": c.shard, "x-pentad-cell": c.cell}[h.GetName()]
-		if h.GetInvertMatch() {
-			return false, "invert_match"
+		if h.GetInvertMatch() && (i == 0 || m.GetHeaders()[i-1].GetRangeMatch() == nil) {
+			return false, "invert_match without a range"
 		}
 		value := strings.Join(values, ",")
 		switch r := h.GetRangeMatch(); {
 		case values == nil:
 			return false, ""
+		case r != nil && value == strconv.FormatInt(r.GetEnd(), 10): // as gRPC Java does
 		case r != nil:
 			n, err := strconv.ParseInt(value, 10, 64)
 			if err != nil || n < r.GetStart() || n >= r.GetEnd() {
 				return false, ""
 			}
 		//lint:ignore SA1019 older gRPC libraries know only exact_match
-		case value != h.GetExactMatch()+h.GetStringMatch().GetExact():
+		case (value == h.GetExactMatch()) == h.GetInvertMatch():
 			return false, ""
 		}
 	}

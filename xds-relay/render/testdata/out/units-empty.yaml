@@ -194,6 +194,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -204,6 +207,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -213,6 +219,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -223,6 +232,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -232,6 +244,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -242,6 +257,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a

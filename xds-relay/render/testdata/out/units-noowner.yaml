@@ -255,6 +255,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -265,6 +268,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -275,6 +281,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a

@@ -254,6 +254,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "25"
+        - exact_match: "25"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -264,6 +267,9 @@ resources:
           range_match:
             end: "50"
             start: "25"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -274,6 +280,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -283,6 +292,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "25"
+        - exact_match: "25"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -293,6 +305,9 @@ resources:
           range_match:
             end: "50"
             start: "25"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -303,6 +318,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -312,6 +330,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "25"
+        - exact_match: "25"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -322,6 +343,9 @@ resources:
           range_match:
             end: "50"
             start: "25"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -332,6 +356,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a

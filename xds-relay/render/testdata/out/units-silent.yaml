@@ -206,6 +206,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -216,6 +219,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -225,6 +231,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -235,6 +244,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -244,6 +256,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b
@@ -254,6 +269,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a

@@ -254,6 +254,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -264,6 +267,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: /shop.Catalog/
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -273,6 +279,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -283,6 +292,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz03.sh-a
@@ -292,6 +304,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "50"
+        - exact_match: "50"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -302,6 +317,9 @@ resources:
           range_match:
             end: "100"
             start: "50"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz03.sh-a

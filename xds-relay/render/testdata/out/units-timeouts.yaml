@@ -140,6 +140,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "100"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.sh-a

@@ -131,6 +131,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "100"
+        - exact_match: "100"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-a
@@ -290,6 +293,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "5"
+        - exact_match: "5"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Shops/Find
       route:
         cluster: shops:grpc/mz01.hz-a
@@ -300,6 +306,9 @@ resources:
           range_match:
             end: "10"
             start: "5"
+        - exact_match: "10"
+          invert_match: true
+          name: x-pentad-shard
         path: /shop.Shops/Find
       route:
         cluster: shops:grpc/mz02.sz-a
@@ -309,6 +318,9 @@ resources:
         - name: x-pentad-shard
           range_match:
             end: "5"
+        - exact_match: "5"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: shops:grpc/mz01.hz-a
@@ -319,6 +331,9 @@ resources:
           range_match:
             end: "10"
             start: "5"
+        - exact_match: "10"
+          invert_match: true
+          name: x-pentad-shard
         prefix: ""
       route:
         cluster: shops:grpc/mz02.sz-a
