@@ -9,8 +9,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	dynamicfake "k8s.io/client-go/dynamic/fake"
 	corefake "k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
 	"pentad.dev/pentad/agents/kubernetes"
@@ -50,7 +55,7 @@ func TestAClusterGetsTheServicesOfOthersWhileItImports(t *testing.T) {
 	})
 	check(t, err)
 
-	r, err := newReplica(config, kubernetes.NewConnection(core, multi, quiet), quiet)
+	r, err := newReplica(config, connect(core, multi), quiet)
 	check(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -67,4 +72,16 @@ func TestAClusterGetsTheServicesOfOthersWhileItImports(t *testing.T) {
 	_, err = intent.Commit(own(""))
 	check(t, err)
 	eventually(t, "neither, once the Cluster has no spec.imports", func() bool { return count() == 0 })
+}
+
+// connect returns a connection to a cluster in which the agent has no rights to Istio's objects.
+func connect(core *corefake.Clientset, exports *mcsfake.Clientset) *kubernetes.Connection {
+	entries := schema.GroupVersionResource{Group: "networking.istio.io", Version: "v1", Resource: "serviceentries"}
+	others := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{entries: "ServiceEntryList"})
+	others.PrependReactor("*", "*", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewForbidden(entries.GroupResource(), "", nil)
+	})
+	c := kubernetes.NewConnection(core, exports, quiet)
+	c.Dynamic = others
+	return c
 }

@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/agents/exports"
 	"pentad.dev/pentad/agents/imports"
 	"pentad.dev/pentad/agents/intent"
+	"pentad.dev/pentad/agents/istio"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/agents/mcs"
 	"pentad.dev/pentad/agents/orders"
@@ -136,7 +137,7 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if replica != nil {
 		p.imports = imports.New(imports.Config{
 			Cluster: config.Cluster, From: tiers.From{Region: config.Region, Center: config.Center}, Connection: replica.connection,
-			Sinks:  []imports.Sink{mcs.NewSink(replica.connection)},
+			Sinks:  []imports.Sink{mcs.NewSink(replica.connection), istio.NewSink(replica.connection)},
 			Intent: p.intent, Servers: p.servers(process.Spread), Own: p.agent.Feeds(), OwnReady: p.agent.Ready,
 			Active: replica.lease.Confirmed, Dial: p.cut.Dialer(), Log: p.log,
 		})

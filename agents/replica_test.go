@@ -50,7 +50,7 @@ func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 		config.Sources = []Source{{Name: "kubernetes", Settings: &kubernetes.Settings{}}}
 		// No server of this test sends an intent: the agent goes on with what the cluster exported before.
 		check(t, os.MkdirAll(config.DataDir, 0o700), os.WriteFile(filepath.Join(config.DataDir, "exports-kubernetes.json"), []byte("null"), 0o600))
-		r, err := newReplica(config, kubernetes.NewConnection(core, exports, quiet), quiet)
+		r, err := newReplica(config, connect(core, exports), quiet)
 		check(t, err)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
@@ -111,7 +111,7 @@ func TestAClusterThatHasJoinedUnderAnotherNameKeepsIt(t *testing.T) {
 	})
 	config := s.config(nil)
 	config.Kubernetes = &kubernetes.Config{}
-	r, err := newReplica(config, kubernetes.NewConnection(core, mcsfake.NewSimpleClientset(), quiet), quiet)
+	r, err := newReplica(config, connect(core, mcsfake.NewSimpleClientset()), quiet)
 	check(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -31,7 +31,7 @@ type Sink interface {
 // Offer says what an import should be.
 type Offer struct {
 	View View
-	// Service is nil if the import should not exist.
+	// Service is Importable, or nil if the import should not exist.
 	Service *catalog.Service
 	// Withdrawn reports whether a cluster that Service lacks has certainly stopped exporting it. Otherwise its endpoints are kept.
 	Withdrawn func(cluster string) bool

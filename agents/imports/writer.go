@@ -197,10 +197,13 @@ func (w *Writer) finish(ctx context.Context, at cache.ObjectName, err error, kep
 		w.queue.Forget(at) // the informers say when there is a new one
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
 		w.queue.AddRateLimited(at) // the informers are behind
-	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
 		w.note(at, err)
 		w.queue.AddRateLimited(at)
 	default: // the API server doesn't answer, or not as it should
+		if apierrors.IsInternalError(err) {
+			w.note(at, err) // such as a webhook that is down
+		}
 		w.queue.AddRateLimited(at)
 		select {
 		case <-ctx.Done():

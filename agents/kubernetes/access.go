@@ -62,6 +62,21 @@ func (a *access) note(verb string, resource schema.GroupResource, err error) {
 		a.log.Warn("a call of the cluster's API server failed", "verb", verb, "resource", resource.String(), "error", explained)
 		a.failed[c] = explained
 	}
+	a.notify()
+}
+
+func (a *access) forget(resource schema.GroupResource) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for c := range a.failed {
+		if c.resource == resource {
+			delete(a.failed, c)
+			a.notify()
+		}
+	}
+}
+
+func (a *access) notify() {
 	select {
 	case a.news <- struct{}{}:
 	default:
@@ -90,9 +105,16 @@ func (m missingRights) Error() string {
 	return fmt.Sprintf("the agent may not %s in its Kubernetes cluster: %s", strings.Join(m, ", "), remedy)
 }
 
+// MissingError says which software of others the cluster lacks, and what to do. Connection.Note reports it in these words.
+type MissingError string
+
+func (e MissingError) Error() string { return string(e) }
+
 // explain says what is wrong and what to do about it. The text doesn't change while the reason holds.
 func (c call) explain(err error) error {
 	switch {
+	case errors.As(err, new(MissingError)):
+		return err
 	case apierrors.IsForbidden(err):
 		return missingRights{c.verb + " " + c.resource.String()}
 	case apierrors.IsNotFound(err):

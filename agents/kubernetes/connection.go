@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
 	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
@@ -48,6 +49,8 @@ type Connection struct {
 	// Core is the client for the kinds of Kubernetes itself, MCS the one for ServiceExports and ServiceImports.
 	Core clientset.Interface
 	MCS  mcs.Interface
+	// Dynamic is the client for kinds that a cluster may lack. Connect sets it, NewConnection doesn't.
+	Dynamic dynamic.Interface
 
 	// Services has the index ByImport, and EndpointSlices too.
 	Services Informer[*corev1.Service]
@@ -89,7 +92,11 @@ func Connect(cfg Config, log *slog.Logger) (*Connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes: %w", err)
 	}
-	return NewConnection(own, exports, log), nil
+	c := NewConnection(own, exports, log)
+	if c.Dynamic, err = dynamic.NewForConfig(config); err != nil {
+		return nil, fmt.Errorf("kubernetes: %w", err)
+	}
+	return c, nil
 }
 
 func (c Config) restConfig() (*rest.Config, error) {
@@ -234,6 +241,9 @@ func (c *Connection) Run(ctx context.Context) error {
 func (c *Connection) Note(verb string, resource schema.GroupResource, err error) {
 	c.access.note(verb, resource, err)
 }
+
+// Forget removes the errors of a resource that the agent doesn't need any more.
+func (c *Connection) Forget(resource schema.GroupResource) { c.access.forget(resource) }
 
 // Ready returns why the informers don't know the whole cluster yet, or nil.
 func (c *Connection) Ready() error {

@@ -78,7 +78,7 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 	}
 	config := manifest.Config{
 		Cluster: cluster.Name, Place: process.Place{Region: center.Spec.Region, Center: center.Name}, Image: image,
-		Imports: cluster.Spec.Imports != nil,
+		Imports: cluster.Spec.Imports != nil, ServiceEntries: cluster.Spec.ServiceEntries != nil,
 	}
 	for _, m := range members.Members {
 		if m.Wanted != "removed" && m.GRPC != "" {

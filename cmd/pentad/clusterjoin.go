@@ -33,7 +33,7 @@ const levelWithin, levelEvery = 30 * time.Second, 500 * time.Millisecond
 type joinFlags struct {
 	center                string
 	exports               []string
-	imports               bool
+	imports, istio        bool
 	namespaces, addresses []string
 	network               string
 	image                 string
@@ -73,6 +73,7 @@ The tokens can be used once, within an hour. Until the agent has connected, the 
 	all.StringVar(&flags.center, "center", "", "the `name` of the Center that the cluster is in")
 	all.StringSliceVar(&flags.exports, "export", nil, "the `namespaces` whose Services are all exported, as shop,pay; others need a ServiceExport each")
 	all.BoolVar(&flags.imports, "import", false, "write the services of other clusters into this one")
+	all.BoolVar(&flags.istio, "istio", false, "write the services of the estate into this cluster as Istio's ServiceEntries")
 	all.StringSliceVar(&flags.namespaces, "allow-namespaces", nil, "the only `namespaces` whose services the cluster may publish")
 	all.StringSliceVar(&flags.addresses, "allow-addresses", nil, "the only `ranges` that its endpoints may have, as those of its pods: 10.1.0.0/16")
 	all.StringVar(&flags.network, "network", "", "the `name` of the cluster's network, if clusters elsewhere don't reach its pods directly")
@@ -111,6 +112,9 @@ func (f *joinFlags) declare(cluster *v1alpha1.Cluster) {
 	}
 	if f.imports && spec.Imports == nil {
 		spec.Imports = &v1alpha1.ClusterImports{Spread: v1alpha1.SpreadNearest}
+	}
+	if f.istio && spec.ServiceEntries == nil {
+		spec.ServiceEntries = &v1alpha1.ClusterImports{Spread: v1alpha1.SpreadNearest}
 	}
 	if len(f.namespaces)+len(f.addresses) > 0 {
 		if spec.Allow == nil {

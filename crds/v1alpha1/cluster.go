@@ -57,6 +57,9 @@ type ClusterSpec struct {
 	// imports makes the agent write services of other clusters into this one. Absent: it writes none.
 	// +optional
 	Imports *ClusterImports `json:"imports,omitempty"`
+	// serviceEntries makes the agent write the services of the estate as Istio's ServiceEntries. Absent: it writes none.
+	// +optional
+	ServiceEntries *ClusterImports `json:"serviceEntries,omitempty"`
 	// allow limits what the cluster may publish. Absent: it may publish everything.
 	// +optional
 	Allow *ClusterAllow `json:"allow,omitempty"`
@@ -161,8 +164,10 @@ func DefaultCluster(cluster *Cluster) {
 	if cluster.Spec.Type == "" {
 		cluster.Spec.Type = ClusterVM
 	}
-	if cluster.Spec.Imports != nil && cluster.Spec.Imports.Spread == "" {
-		cluster.Spec.Imports.Spread = SpreadNearest
+	for _, imports := range []*ClusterImports{cluster.Spec.Imports, cluster.Spec.ServiceEntries} {
+		if imports != nil && imports.Spread == "" {
+			imports.Spread = SpreadNearest
+		}
 	}
 }
 

@@ -45,14 +45,14 @@ const (
 	SpreadAll ImportSpread = "All"
 )
 
-// ClusterImports makes the agent of a Kubernetes cluster write ServiceImports, so that pods without a mesh reach the services of
-// other clusters.
+// ClusterImports says which services and endpoints the agent of a Kubernetes cluster writes into it: as ServiceImports for pods without a
+// mesh, or as ServiceEntries for Istio.
 type ClusterImports struct {
-	// namespaceSelector selects the namespaces that get ServiceImports, by their labels. Absent: every namespace that exists under the
+	// namespaceSelector selects the namespaces that get the objects, by their labels. Absent: every namespace that exists under the
 	// same name in an exporting cluster.
 	// +optional
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
-	// spread is Nearest (the default) or All. kube-proxy has no order of preference, so with All calls go to all centers equally.
+	// spread is Nearest (the default) or All. The objects have no order of preference, so with All calls go to all centers equally.
 	// +optional
 	// +default="Nearest"
 	Spread ImportSpread `json:"spread,omitempty"`
@@ -117,7 +117,9 @@ const (
 func validateMember(spec *field.Path, c *ClusterSpec) field.ErrorList {
 	var errs field.ErrorList
 	if c.Type != ClusterKubernetes {
-		for name, used := range map[string]bool{"exports": c.Exports != nil, "imports": c.Imports != nil, "workloads": len(c.Workloads) > 0} {
+		for name, used := range map[string]bool{
+			"exports": c.Exports != nil, "imports": c.Imports != nil, "serviceEntries": c.ServiceEntries != nil, "workloads": len(c.Workloads) > 0,
+		} {
 			if used {
 				errs = append(errs, field.Forbidden(spec.Child(name), "only a cluster with type: Kubernetes has it"))
 			}
@@ -127,16 +129,22 @@ func validateMember(spec *field.Path, c *ClusterSpec) field.ErrorList {
 	if c.Exports != nil {
 		errs = append(errs, validateSelector(spec.Child("exports", "namespaceSelector"), &c.Exports.NamespaceSelector)...)
 	}
-	if c.Imports != nil {
-		errs = append(errs, validateSelector(spec.Child("imports", "namespaceSelector"), c.Imports.NamespaceSelector)...)
-		errs = append(errs, validateEnum(spec.Child("imports", "spread"), c.Imports.Spread, SpreadNearest, SpreadAll)...)
-	}
+	errs = append(errs, validateImports(spec.Child("imports"), c.Imports)...)
+	errs = append(errs, validateImports(spec.Child("serviceEntries"), c.ServiceEntries)...)
 	errs = append(errs, validateAllow(spec.Child("allow"), c.Allow)...)
 	errs = append(errs, validateWorkloads(spec.Child("workloads"), c.Workloads, c.Center)...)
 	if c.Network != "" {
 		errs = append(errs, validateLabel(spec.Child("network"), c.Network, "office")...)
 	}
 	return append(errs, validateGateways(spec.Child("gateways"), c.Gateways)...)
+}
+
+func validateImports(path *field.Path, i *ClusterImports) field.ErrorList {
+	if i == nil {
+		return nil
+	}
+	errs := validateSelector(path.Child("namespaceSelector"), i.NamespaceSelector)
+	return append(errs, validateEnum(path.Child("spread"), i.Spread, SpreadNearest, SpreadAll)...)
 }
 
 func validateSelector(path *field.Path, selector *metav1.LabelSelector) field.ErrorList {

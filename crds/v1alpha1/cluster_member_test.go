@@ -11,12 +11,13 @@ func kubernetes(change func(*ClusterSpec)) *Cluster {
 	c := cluster("hz-a-k8s", "hz-a")
 	c.Spec = ClusterSpec{
 		Center: "hz-a", Type: ClusterKubernetes,
-		Exports:   &ClusterExports{NamespaceSelector: metav1.LabelSelector{MatchLabels: map[string]string{"team": "shop"}}},
-		Imports:   &ClusterImports{Spread: SpreadNearest},
-		Allow:     &ClusterAllow{Namespaces: []string{"shop"}, Addresses: []string{"10.1.0.0/16", "fd00:1::/48"}},
-		Workloads: []ClusterWorkload{{Namespace: "shop", ServiceAccount: "orders", Names: []string{"cell/a.hz-a", "store/orders.hz-a"}}},
-		Network:   "office",
-		Gateways:  []ClusterGateway{{Address: "203.0.113.7", Port: 15443}},
+		Exports:        &ClusterExports{NamespaceSelector: metav1.LabelSelector{MatchLabels: map[string]string{"team": "shop"}}},
+		Imports:        &ClusterImports{Spread: SpreadNearest},
+		ServiceEntries: &ClusterImports{Spread: SpreadAll},
+		Allow:          &ClusterAllow{Namespaces: []string{"shop"}, Addresses: []string{"10.1.0.0/16", "fd00:1::/48"}},
+		Workloads:      []ClusterWorkload{{Namespace: "shop", ServiceAccount: "orders", Names: []string{"cell/a.hz-a", "store/orders.hz-a"}}},
+		Network:        "office",
+		Gateways:       []ClusterGateway{{Address: "203.0.113.7", Port: 15443}},
 	}
 	change(&c.Spec)
 	return c
@@ -31,11 +32,14 @@ func TestValidateKubernetesCluster(t *testing.T) {
 		"of VMs": {func(s *ClusterSpec) { s.Type = ClusterVM }, []mistake{
 			{"spec.exports", "", "only a cluster with type: Kubernetes"},
 			{"spec.imports", "", "only a cluster with type: Kubernetes"},
+			{"spec.serviceEntries", "", "only a cluster with type: Kubernetes"},
 			{"spec.workloads", "", "only a cluster with type: Kubernetes"}}},
 		"a selector's value": {func(s *ClusterSpec) { s.Exports.NamespaceSelector.MatchLabels["team"] = "a b" }, []mistake{
 			{"spec.exports.namespaceSelector.matchLabels", "a b", "a valid label"}}},
 		"spread": {func(s *ClusterSpec) { s.Imports.Spread = "Near" }, []mistake{
 			{"spec.imports.spread", "Near", `supported values: "Nearest", "All"`}}},
+		"spread of ServiceEntries": {func(s *ClusterSpec) { s.ServiceEntries.Spread = "Far" }, []mistake{
+			{"spec.serviceEntries.spread", "Far", `supported values: "Nearest", "All"`}}},
 		"allowed namespace": {func(s *ClusterSpec) { s.Allow.Namespaces = []string{"*", "Shop", "*"} }, []mistake{
 			{"spec.allow.namespaces[1]", "Shop", "a lowercase RFC 1123 label"}, {"spec.allow.namespaces[2]", "*", "Duplicate"}}},
 		"allowed addresses": {func(s *ClusterSpec) { s.Allow.Addresses = []string{"10.1.0.0", "10.1.2.0/16", "::ffff:10.1.0.0/112"} }, []mistake{

@@ -290,6 +290,11 @@ func (in *ClusterSpec) DeepCopyInto(out *ClusterSpec) {
 		*out = new(ClusterImports)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.ServiceEntries != nil {
+		in, out := &in.ServiceEntries, &out.ServiceEntries
+		*out = new(ClusterImports)
+		(*in).DeepCopyInto(*out)
+	}
 	if in.Allow != nil {
 		in, out := &in.Allow, &out.Allow
 		*out = new(ClusterAllow)

@@ -47,6 +47,8 @@ type Config struct {
 	Servers []Server
 	// Imports says that the agent may write the services of other clusters into this one.
 	Imports bool
+	// ServiceEntries says that it may write them as Istio's ServiceEntries.
+	ServiceEntries bool
 	// Tokens are the files to join with. Those that are empty are left out.
 	Tokens Tokens
 }

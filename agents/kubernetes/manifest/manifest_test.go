@@ -191,9 +191,9 @@ func TestTheAgentReadsItsConfiguration(t *testing.T) {
 
 // TestOnlyImportsNeedRightsToWrite beside those for the agent's own objects, conditions and events.
 func TestOnlyImportsNeedRightsToWrite(t *testing.T) {
-	writes := func(imports bool) (all []string) {
+	writes := func(imports, entries bool) (all []string) {
 		c := example()
-		c.Imports = imports
+		c.Imports, c.ServiceEntries = imports, entries
 		for _, rule := range find[*rbacv1.ClusterRole](t, decode(t, render(t, c)), Agent).Rules {
 			if !slices.Contains(rule.Verbs, "get") {
 				all = append(all, strings.Join(rule.Verbs, ",")+" "+strings.Join(rule.Resources, ","))
@@ -207,12 +207,15 @@ func TestOnlyImportsNeedRightsToWrite(t *testing.T) {
 	without := []string{
 		"patch serviceexports/status", "create,patch events", "create tokenreviews", "list,watch,create,patch configmaps", "list,watch clusterroles",
 	}
-	if got := writes(false); !slices.Equal(got, without) {
+	if got := writes(false, false); !slices.Equal(got, without) {
 		t.Errorf("without imports: %q, want %q", got, without)
+	}
+	if got, want := writes(false, true), append(without, "list,watch,create,patch,delete serviceentries"); !slices.Equal(got, want) {
+		t.Errorf("with ServiceEntries: %q, want %q", got, want)
 	}
 	with := append(without, "create,patch,delete services", "create,patch,delete endpointslices", "create,patch,delete serviceimports",
 		"patch serviceimports/status")
-	if got := writes(true); !slices.Equal(got, with) {
+	if got := writes(true, false); !slices.Equal(got, with) {
 		t.Errorf("with imports: %q, want %q", got, with)
 	}
 }

@@ -57,6 +57,9 @@ func (c Config) clusterRules() []rbacv1.PolicyRule {
 		one("", []string{"list", "watch", "create", "patch"}, "configmaps", Authorities),
 		one(rbacv1.GroupName, []string{"list", "watch"}, "clusterroles", Agent),
 	}
+	if c.ServiceEntries {
+		rules = append(rules, may("networking.istio.io", []string{"list", "watch", "create", "patch", "delete"}, "serviceentries"))
+	}
 	if !c.Imports {
 		return rules
 	}

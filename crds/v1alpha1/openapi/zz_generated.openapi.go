@@ -4394,18 +4394,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterImports(ref common.ReferenceCa
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ClusterImports makes the agent of a Kubernetes cluster write ServiceImports, so that pods without a mesh reach the services of other clusters.",
+				Description: "ClusterImports says which services and endpoints the agent of a Kubernetes cluster writes into it: as ServiceImports for pods without a mesh, or as ServiceEntries for Istio.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"namespaceSelector": {
 						SchemaProps: spec.SchemaProps{
-							Description: "namespaceSelector selects the namespaces that get ServiceImports, by their labels. Absent: every namespace that exists under the same name in an exporting cluster.",
+							Description: "namespaceSelector selects the namespaces that get the objects, by their labels. Absent: every namespace that exists under the same name in an exporting cluster.",
 							Ref:         ref(metav1.LabelSelector{}.OpenAPIModelName()),
 						},
 					},
 					"spread": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spread is Nearest (the default) or All. kube-proxy has no order of preference, so with All calls go to all centers equally.\n\nPossible enum values:\n - `\"All\"` writes the endpoints of all clusters, as KEP-1645 describes it.\n - `\"Nearest\"` writes the nearest endpoints only: of the cluster's own center, else of its region, else of the others.",
+							Description: "spread is Nearest (the default) or All. The objects have no order of preference, so with All calls go to all centers equally.\n\nPossible enum values:\n - `\"All\"` writes the endpoints of all clusters, as KEP-1645 describes it.\n - `\"Nearest\"` writes the nearest endpoints only: of the cluster's own center, else of its region, else of the others.",
 							Default:     "Nearest",
 							Type:        []string{"string"},
 							Format:      "",
@@ -4507,6 +4507,12 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref common.ReferenceCallb
 					"imports": {
 						SchemaProps: spec.SchemaProps{
 							Description: "imports makes the agent write services of other clusters into this one. Absent: it writes none.",
+							Ref:         ref(v1alpha1.ClusterImports{}.OpenAPIModelName()),
+						},
+					},
+					"serviceEntries": {
+						SchemaProps: spec.SchemaProps{
+							Description: "serviceEntries makes the agent write the services of the estate as Istio's ServiceEntries. Absent: it writes none.",
 							Ref:         ref(v1alpha1.ClusterImports{}.OpenAPIModelName()),
 						},
 					},
