@@ -128,7 +128,7 @@ func answers(ctx context.Context, conn *grpc.ClientConn) error {
 		return err
 	}
 	err = stream.Send(&discovery.DiscoveryRequest{
-		Node: &corev3.Node{Id: "pentad sidecar"}, TypeUrl: serve.EndpointType, ResourceNames: []string{"pentad-sidecar"},
+		Node: &corev3.Node{Id: serve.ProbeNode}, TypeUrl: serve.EndpointType, ResourceNames: []string{"pentad-sidecar"},
 	})
 	if err != nil && !errors.Is(err, io.EOF) { // after EOF, Recv returns the reason
 		return err

@@ -20,6 +20,9 @@ type Config struct {
 	// planes that share a view must get the same pointer, and its Resources must have their first commit. The server keeps each view
 	// until it stops. Choose may be nil.
 	Choose func(Node) (*View, error)
+	// Supplement returns what another xDS server adds to the view of a new stream, or nil. It gets the identity in the client's certificate
+	// and the Class of the view. It may be nil.
+	Supplement func(identity, class string) *Supplement
 	// Ready reports whether the resources are complete. Before that, streams are refused with UNAVAILABLE, without any response.
 	// With nil, it is enough that the Resources of the default view have their first commit mark. Ready is called when a stream opens,
 	// and must not block.

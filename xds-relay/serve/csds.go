@@ -104,6 +104,9 @@ func (st *stream) config(matchers []*matcherv3.NodeMatcher, contents bool) *stat
 	for _, sub := range st.core.order {
 		for _, res := range st.core.all(sub, table.shelves[sub.kind.url]) {
 			one := sub.state(res)
+			if st.core.withheld(sub.kind.url, res.name) {
+				one.ConfigStatus, one.ClientStatus, one.VersionInfo = statusv3.ConfigStatus_NOT_SENT, adminv3.ClientResourceStatus_REQUESTED, ""
+			}
 			if sub.kind.incremental && one.VersionInfo != "" {
 				one.VersionInfo = res.version()
 			}

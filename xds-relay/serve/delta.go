@@ -125,15 +125,15 @@ func (s *delta) resume(sub *subscription, versions map[string]string, now time.T
 func (s *core) warm(sub *subscription, clusters []*resource) {
 	endpoints := s.types[EndpointType]
 	for _, c := range clusters {
-		switch {
+		switch name := s.assignment(c); {
 		case c.missing || s.cfg.faults.noFollow:
 		case endpoints == nil:
 			if sub.changed == nil {
 				sub.changed = map[string]struct{}{}
 			}
-			sub.changed[c.name] = struct{}{}
-		case endpoints.set.has(c.name):
-			endpoints.due[c.name] = true
+			sub.changed[name] = struct{}{}
+		case endpoints.set.has(name):
+			endpoints.due[name] = true
 		}
 	}
 }

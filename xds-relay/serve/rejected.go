@@ -35,6 +35,9 @@ type Rejection struct {
 func (s *Server) RejectedPolicies() (all []RejectedPolicy) {
 	s.views.mu.Lock()
 	views := append(slices.Collect(maps.Values(s.views.chosen)), s.views.usual)
+	for _, u := range s.views.unions {
+		views = append(views, u.view)
+	}
 	s.views.mu.Unlock()
 	for _, v := range views {
 		all = append(all, v.table.rejectedPolicies(v.Class)...)

@@ -62,6 +62,8 @@ func (s *core) next(sub *subscription, now time.Time) *response {
 	sub.waited, sub.waiting, sub.lingers = sub.waiting, time.Time{}, time.Time{}
 	s.reconsider(sub, now)
 	switch busy := len(sub.flight); {
+	case s.awaitsSupplement(sub, now):
+		return nil
 	case !sub.full && !sub.initial && len(sub.due) == 0:
 		return nil
 	case s.catchingUp(sub, now):
@@ -158,7 +160,7 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 		sub.full, sub.changed, sub.answer = false, nil, false
 		return nil
 	}
-	list := s.all(sub, sh)
+	list := s.withoutWithheld(sub.kind.url, s.all(sub, sh))
 	if s.early(sub, now, list...) {
 		return nil
 	}
@@ -257,8 +259,8 @@ func (s *core) follow(clusters []*resource, changed map[string]struct{}, first b
 		if _, ok := changed[c.name]; !ok && !first {
 			continue
 		}
-		if sub.set.has(c.name) || s.gated() {
-			sub.due[c.name] = true
+		if name := s.assignment(c); sub.set.has(name) || s.gated() {
+			sub.due[name] = true
 		}
 	}
 }

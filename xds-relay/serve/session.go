@@ -53,6 +53,8 @@ type core struct {
 
 	// listeners are the names that a request for all listeners means, or nil for all.
 	listeners []string
+	// supplement is nil unless another xDS server adds resources.
+	supplement *supplement
 
 	types map[string]*subscription
 	order []*subscription // by rank
@@ -170,6 +172,7 @@ func (f flight) has(name string) bool {
 
 // close removes the stream from the index.
 func (s *core) close() {
+	defer s.supplement.leave(s.inbox)
 	for url, sub := range s.types {
 		s.table.exchange(s.inbox, url, sub.set, nil, false)
 		s.budget.release(sub.set)

@@ -108,6 +108,7 @@ type views struct {
 
 	mu     sync.Mutex
 	chosen map[*View]*view
+	unions map[sources]*union
 
 	running sync.WaitGroup
 	stop    chan struct{}
