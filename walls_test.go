@@ -51,6 +51,7 @@ var walls = []wall{
 	{"xds-relay/render", []string{"federation/feed", "federation/model", "federation/catalog", "federation/tiers", "unitization/route", "crds"}},
 	{"xds-relay/serve", []string{"federation/feed"}},
 	{"xds-relay/bootstrap", nil},
+	{"xds-relay/upstreams", []string{"federation/feed", "federation/identity", "process", "xds-relay/serve"}},
 	{"agents", []string{"federation/feed", "federation/level", "federation/model", "federation/catalog", "federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process"}},
 	{"sidecar", []string{"agents/pods", "federation/feed", "federation/identity", "process", "xds-relay/render", "xds-relay/serve"}},
 	{"client", []string{"crds"}},
@@ -74,7 +75,7 @@ var heavy = map[string][]string{
 	"k8s.io/apiserver":                        {"federation/apiserver"},
 	"k8s.io/client-go":                        {"federation/apiserver", "client", "agents/kubernetes", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
 	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
-	"github.com/envoyproxy/go-control-plane":  {"xds-relay/render", "xds-relay/serve", "xds-relay/authz", "sidecar", "dev/drill"},
+	"github.com/envoyproxy/go-control-plane":  {"xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "xds-relay/authz", "sidecar", "dev/drill"},
 	"github.com/spiffe/go-spiffe":             {"federation/identity"},
 	"github.com/prometheus/client_golang":     nil, // every package may have metrics
 	"google.golang.org/grpc/xds":              {"dev"},

@@ -7,6 +7,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
 // Config is the configuration file of a relay.
@@ -24,6 +25,8 @@ type Config struct {
 	Join *join.Config `json:"join,omitempty"`
 	// Servers lists all federation servers. The relay prefers those in its own center, then those in its region.
 	Servers []Peer `json:"servers"`
+	// Upstreams lists other xDS servers, whose resources the relay caches and adds to its own.
+	Upstreams upstreams.Servers `json:"upstreams,omitempty"`
 }
 
 // Listen contains the relay's addresses, host:port: one for xDS and feeds, and one for the admin page.
@@ -49,6 +52,7 @@ func (c *Config) Validate() error {
 		process.Address("listen.grpc", c.Listen.GRPC),
 		process.Address("listen.admin", c.Listen.Admin),
 		c.Join.Validate(c.Certificates),
+		c.Upstreams.Validate(),
 	}
 	if len(c.Servers) == 0 {
 		errs = append(errs, errors.New("servers: must name at least one federation server"))

@@ -28,6 +28,7 @@ import (
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/xds-relay/serve"
+	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
 // Relay is one relay process.
@@ -41,6 +42,7 @@ type Relay struct {
 	admin     process.Admin
 	upstream  *upstream.Upstream
 	pipeline  *pipeline
+	cache     *upstreams.Cache // of other xDS servers
 	xds       *serve.Server
 	grpc      *grpc.Server
 	leaving   sync.WaitGroup // while clients leave the gRPC server
@@ -89,8 +91,15 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if r.pipeline, err = newPipeline(reader, classes(config.Place), r.log); err != nil {
 		return nil, err
 	}
+	r.cache, err = upstreams.New(upstreams.Config{
+		Servers: config.Upstreams, Dir: filepath.Join(config.DataDir, "upstreams"), Place: config.Place, Identity: r.identity, Log: r.log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	metrics.MustRegister(r.cache)
 	r.xds, err = serve.New(serve.Config{
-		Name: config.Name, View: r.pipeline.renditions[0].served(), Choose: r.pipeline.choose,
+		Name: config.Name, View: r.pipeline.renditions[0].served(), Choose: r.pipeline.choose, Supplement: r.cache.Supplement,
 		GoAway: func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
 	})
 	if err != nil {
@@ -191,6 +200,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	group.Go(func() error { return r.admin.Run(ctx) })
 	group.Go(func() error { return r.upstream.Run(ctx) })
 	group.Go(func() error { return r.pipeline.run(ctx) })
+	group.Go(func() error { return r.cache.Run(ctx) })
 	group.Go(func() error { return r.permits.client.Run(ctx) })
 	group.Go(func() error { return r.permits.report(ctx) })
 	group.Go(func() error { return r.cut.Run(ctx, r.log) })

@@ -7,6 +7,7 @@ import (
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/permit/stream"
 	"pentad.dev/pentad/xds-relay/serve"
+	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
 // Status is the content of the relay's status page.
@@ -31,6 +32,8 @@ type Status struct {
 	Streams []serve.StreamStatus `json:"streams"`
 	// Rejected lists the policies that data planes have rejected.
 	Rejected []serve.RejectedPolicy `json:"rejected,omitempty"`
+	// Upstreams contains the other xDS servers. Their problems are also in Problems.
+	Upstreams []upstreams.Status `json:"upstreams,omitempty"`
 	// Permits is the relay's own permit. Guards describes the guards that it gives permits to.
 	Permits stream.ClientStatus `json:"permits"`
 	Guards  permit.HopStatus    `json:"guards"`
@@ -47,8 +50,13 @@ func (r *Relay) status() any {
 		Feeds:   r.upstream.Set().Report(),
 		Servers: r.upstream.Status(), Streams: r.xds.Streams(), Rejected: r.xds.RejectedPolicies(),
 		Permits: r.permits.client.Status(), Guards: r.permits.hop.Status(),
-		Certificate: r.renewal.Status(),
+		Certificate: r.renewal.Status(), Upstreams: r.cache.Status(),
 	}
 	r.pipeline.report(&s)
+	for _, u := range s.Upstreams {
+		for _, problem := range u.Problems {
+			s.Problems = append(s.Problems, "upstream "+u.Name+": "+problem)
+		}
+	}
 	return s
 }

@@ -16,13 +16,14 @@ import (
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/sidecar"
 	relay "pentad.dev/pentad/xds-relay"
+	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
 // pages returns the pages that document the configurations of processes.
 func pages(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, name := range []string{"install.md", "data-planes.md"} {
+	for _, name := range []string{"install.md", "data-planes.md", "upstreams.md"} {
 		page, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
 		if err != nil {
 			t.Fatal(err)
@@ -37,6 +38,9 @@ func TestDocumentedConfigurationsAreTaken(t *testing.T) {
 	page := pages(t)
 	for begin, config := range map[string]process.Validator{
 		"name: hz-a ": &server.Config{}, "# relay.yaml": &relay.Config{}, "# agent.yaml": &agents.Config{}, "# sidecar.yaml": &sidecar.Config{},
+		"upstreams:": &struct {
+			upstreams.Servers `json:"upstreams"`
+		}{},
 	} {
 		_, after, found := strings.Cut(page, "```yaml\n"+begin)
 		text, _, closed := strings.Cut(after, "```")
@@ -55,7 +59,7 @@ func TestEveryConfigurationFieldIsDocumented(t *testing.T) {
 	page := pages(t)
 	for heading, config := range map[string]any{
 		"### Fields of a server\n": server.Config{}, "### Fields of a relay\n": relay.Config{}, "### Fields of an agent\n": agents.Config{},
-		"### Fields of a sidecar\n": sidecar.Config{},
+		"### Fields of a sidecar\n": sidecar.Config{}, "## Fields of an upstream\n": upstreams.Server{},
 	} {
 		_, table, found := strings.Cut(page, heading)
 		if !found {
@@ -106,6 +110,8 @@ func fieldsOf(of reflect.Type, path string) (fields []string) {
 			fields = append(fields, fieldsOf(reflect.TypeOf(settings), path)...)
 		}
 		return fields
+	case of == reflect.TypeFor[upstreams.Servers](): // has its own table
+		return []string{path}
 	case of.Kind() == reflect.Pointer:
 		return fieldsOf(of.Elem(), path)
 	case of.Kind() == reflect.Slice && of.Elem().Kind() == reflect.Struct:

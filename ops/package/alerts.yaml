@@ -138,3 +138,8 @@ groups:
     for: 1m
     labels: {severity: warning}
     annotations: {summary: "Data planes of {{ $labels.instance }} reject {{ $value }} policies: see pentad relay clients"}
+  - alert: PentadUpstreamHasProblems
+    expr: pentad_xds_upstream_problems > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations: {summary: "{{ $labels.instance }} has problems with the xDS server {{ $labels.upstream }}: see its status page"}
