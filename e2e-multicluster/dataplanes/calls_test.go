@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ import (
 // pause is between two calls of a caller.
 const pause = 30 * time.Millisecond
 
-// caller calls the service through an Envoy, over one protocol, one call after another.
+// caller calls the service through a data plane, over one protocol, one call after another.
 type caller struct {
 	name string
 	call func(context.Context) (instance string, err error)
@@ -31,29 +32,17 @@ type caller struct {
 	count   int
 	failed  []error
 	slowest time.Duration
-	last    string // the instance that answered last
+	recent  [12]string // the instances that answered last, newest first
 }
 
 // callers returns a caller for each protocol. The one for plain TCP uses an address of its own.
 func callers(t *testing.T, name, egress, tcp string) []*caller {
 	t.Helper()
-	conn, err := grpc.NewClient(egress, grpc.WithAuthority(service+":9002"), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	client := healthpb.NewHealthClient(conn)
+	check := grpcCall(t, egress)
 	return []*caller{
 		{name: name + ", HTTP/1.1", call: httpCall(t, egress, service, false)},
 		{name: name + ", HTTP/2", call: httpCall(t, egress, service+":9001", true)},
-		{name: name + ", gRPC", call: func(ctx context.Context) (string, error) {
-			var header metadata.MD
-			_, err := client.Check(ctx, &healthpb.HealthCheckRequest{}, grpc.Header(&header))
-			if err != nil {
-				return "", err
-			}
-			return header.Get(instanceHeader)[0], nil
-		}},
+		{name: name + ", gRPC", call: func(ctx context.Context) (string, error) { return check(ctx, service, "0") }},
 		{name: name + ", TCP", call: func(ctx context.Context) (string, error) {
 			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", tcp)
 			if err != nil {
@@ -65,6 +54,24 @@ func callers(t *testing.T, name, egress, tcp string) []*caller {
 			answer, err := io.ReadAll(conn)
 			return string(answer), err
 		}},
+	}
+}
+
+func grpcCall(t *testing.T, egress string) func(ctx context.Context, service, shard string) (string, error) {
+	t.Helper()
+	conn, err := grpc.NewClient(egress, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return func(ctx context.Context, service, shard string) (string, error) {
+		var header metadata.MD
+		ctx = metadata.AppendToOutgoingContext(ctx, "x-pentad-shard", shard)
+		_, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{}, grpc.Header(&header), grpc.CallAuthority(service+":9002"))
+		if err != nil {
+			return "", err
+		}
+		return header.Get(instanceHeader)[0], nil
 	}
 }
 
@@ -119,7 +126,8 @@ func (c *caller) once(ctx context.Context) {
 		c.failed = append(c.failed, fmt.Errorf("%s: %w", begun.Format("15:04:05.000"), err))
 		return
 	}
-	c.last = instance
+	copy(c.recent[1:], c.recent[:])
+	c.recent[0] = instance
 }
 
 // take returns what happened since it was called last.
@@ -135,7 +143,14 @@ func (c *caller) take() (count int, failed []error, slowest time.Duration) {
 func (c *caller) answeredBy() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.last
+	return c.recent[0]
+}
+
+// uses reports whether an instance has answered one of the last calls. Data planes take their few endpoints in turn.
+func (c *caller) uses(in *instance) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.recent[:], in.name)
 }
 
 // made returns the number of calls since take was called last.

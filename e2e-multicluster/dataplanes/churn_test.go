@@ -8,15 +8,29 @@ import (
 	"os"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+
 	"pentad.dev/pentad/dev"
 )
 
-// Two Envoys, one for each form of xDS, proxy calls over every protocol. All the time, each of them rejects one of its listeners.
-func TestCallsThroughEnvoyGoOnWhileThePartsAroundItChangeAndDie(t *testing.T) {
+// All data planes call at once: an Envoy for each form of xDS, over every protocol, and the gRPC library of each language. All the time,
+// each Envoy rejects one of its listeners.
+func TestCallsOfEveryDataPlaneGoOnWhileThePartsAroundItChangeAndDie(t *testing.T) {
+	packages := executable(t, "PENTAD_GRPC")
 	e := startEstate(t)
+	defer e.logTable()
 	processes := e.site.Supervisor()
+	e.declareUnits()
 	for protocol := range protocols {
 		e.proxy(protocol)
+	}
+	e.startProgram("Go", e.command("Go", packages), e.directly(e.site.Relays(center)...)...)
+	python := e.command("Python", packages)
+	e.startProgram("Python without a sidecar", python, e.directly(e.hostOfRelays(python))...)
+	socket, restartSidecar := e.sidecar()
+	besideSidecar := []struct{ language, address string }{{"Java", e.loopback}, {"Node", socket}, {"Python", socket}, {"Python of Debian", socket}}
+	for _, p := range besideSidecar {
+		e.program(p.language, packages, p.address)
 	}
 	e.settle("everything started", 0)
 
@@ -25,23 +39,29 @@ func TestCallsThroughEnvoyGoOnWhileThePartsAroundItChangeAndDie(t *testing.T) {
 	}
 	e.settle("instances were replaced", 0)
 
-	// A service appears and disappears.
+	// A service appears after its first call, and disappears.
 	const late = "returns.shop"
-	for _, c := range []struct {
-		services []string
-		want     request
-	}{
-		{[]string{service, late}, request{host: late, status: 200, answer: "checkout-"}},
-		{[]string{service}, request{host: late, status: 503, answer: "no cluster exports"}},
-	} {
-		e.services = c.services
+	for _, want := range []codes.Code{codes.Unavailable, codes.OK, codes.Unavailable} {
+		e.services = []string{service}
+		get := request{host: late, status: 503, answer: "no cluster exports"}
+		if want == codes.OK {
+			e.services, get = append(e.services, late), request{host: late, status: 200, answer: "checkout-"}
+		}
 		e.register()
 		for _, proxy := range e.proxies {
-			until(t, fmt.Sprintf("%s: request %v", proxy.name, c.want), func() error { return c.want.check(proxy.egress) })
+			until(t, fmt.Sprintf("%s: request %v", proxy.name, get), func() error { return get.check(proxy.egress) })
 		}
+		e.expect(late, "0", want.String())
 	}
+	e.settle("another service came and went", 0)
 
-	// The Envoys connect to other relays with their new certificate.
+	for shard, want := range map[string]string{"0": "rz01", "4": "rz01", "5": "rz02", "9": "rz02", "10": refusedCall, "none": refusedCall} {
+		e.expect(shardedService, shard, want)
+	}
+	e.moveShard(4)
+	e.settle("a shard was frozen and moved", 0)
+
+	// Only the other relay knows the new instance. The Envoys connect to it with their new certificate.
 	e.renewCertificate()
 	for _, relay := range processes.Names(dev.RoleRelay) {
 		processes.Kill(relay)
@@ -57,6 +77,14 @@ func TestCallsThroughEnvoyGoOnWhileThePartsAroundItChangeAndDie(t *testing.T) {
 	}
 	e.replace()
 	e.settle("relays were restarted without a server", 0)
+
+	processes.Kill(processes.Names(dev.RoleRelay)...)
+	restartSidecar()
+	for _, p := range besideSidecar {
+		e.startProgram(p.language+", started late", e.command(p.language, packages), "--sidecar", p.address)
+	}
+	e.expect(shardedService, "4", "rz02")
+	e.settle("programs and the sidecar started without a relay", 0)
 
 	// The calls that the instance was answering are lost. No other call is.
 	e.instances[0].stop()

@@ -3,6 +3,6 @@
 //
 //	make e2e-dataplanes
 //
-// It needs the executables of Pentad and Envoy, in PENTAD_BINARY and PENTAD_ENVOY, and gRPC for Python and Node in PENTAD_GRPC. Where one of them is missing, the tests are skipped;
-// with CI=true they fail.
+// It needs the executables of Pentad and Envoy, in PENTAD_BINARY and PENTAD_ENVOY, and gRPC for Java, Node and Python in PENTAD_GRPC.
+// Where one of them is missing, the tests are skipped; with CI=true they fail.
 package dataplanes

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,6 +19,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
@@ -46,11 +45,16 @@ services: [{name: catalog, instances: 1}] # never started
 type estate struct {
 	*testing.T
 	site      *dev.Site
+	operator  *client.Client
 	binary    string
 	data      string
 	instances []*instance
 	made      int
-	services  []string // with the same instances
+	services  []string             // with the same instances
+	units     map[string]*instance // of shardedService
+	loopback  string               // the port of the sidecar
+	planes    []dataPlane
+	steps     []stepCalls
 	proxies   []*envoy
 	callers   []*caller
 	calling   sync.WaitGroup
@@ -83,6 +87,9 @@ func startEstate(t *testing.T) *estate {
 	e.add()
 	e.register()
 	e.must(e.site.Up(t.Context()))
+	e.operator, err = e.site.Client(patience)
+	e.must(err)
+	t.Cleanup(e.operator.Close)
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	t.Cleanup(func() {
 		e.stop()
@@ -131,55 +138,28 @@ func (e *estate) register() {
 			{"name": "tcp", "port": 9003},
 		}})
 	}
+	if e.units != nil {
+		var instances []object
+		for unit, in := range e.units {
+			instances = append(instances, object{"name": in.name, "unit": unit, "address": "127.0.0.1", "ports": object{"grpc": in.port("grpc")}})
+		}
+		services = append(services, object{"name": shardedService, "instances": instances, "ports": []object{{"name": "grpc", "port": 9002, "protocol": "GRPC"}}})
+	}
 	text, err := yaml.Marshal(object{"services": services})
 	e.must(err)
 	e.must(process.ReplaceFile(e.path("registry", center+".yaml"), text, 0o644))
 }
 
-// proxy starts an Envoy with the bootstrap that the command line prints, and callers that use it. One of its addresses is taken, so it
-// rejects a listener.
-func (e *estate) proxy(protocol string) {
-	e.Helper()
-	free := freeAddresses(e.T, 4)
-	taken, err := net.Listen("tcp", free[3])
-	e.must(err)
-	e.Cleanup(func() { _ = taken.Close() })
-	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-	secrets, certificates := e.TempDir(), e.site.Workload(center)
-	args := []string{
-		"bootstrap", "envoy", "--node", protocol, "--region", "hangzhou", "--center", center, "--listen", free[0], "--admin", free[1],
-		"--tcp", port(free[3]) + "=" + service + ":tcp", "--tcp", port(free[2]) + "=" + service + ":tcp",
-		"--cert", certificates.Cert, "--key", certificates.Key, "--ca", certificates.CA, "--secrets", secrets,
-	}
-	for _, relay := range e.site.Relays(center) {
-		args = append(args, "--relay", relay)
-	}
-	config, err := exec.Command(e.binary, args...).Output()
-	e.must(err)
-	proxy := startEnvoy(e.T, "Envoy with "+protocol, free[0], free[1], protocol, config)
-	e.proxies = append(e.proxies, proxy)
-	for _, c := range callers(e.T, protocol, free[0], free[2]) {
-		until(e.T, c.name+" reaches the service", func() error {
-			ctx, cancel := context.WithTimeout(e.ctx, time.Second)
-			defer cancel()
-			_, err := c.call(ctx)
-			return err
-		})
-		e.callers = append(e.callers, c)
-		e.calling.Go(func() { c.run(e.ctx) })
-	}
-}
-
-// replace adds an instance, and removes the oldest when all callers have reached the new one. The old one stops as soon as no Envoy uses
-// it any more.
+// replace adds an instance, and removes the oldest when all callers have reached the new one. The old one stops as soon as no data plane
+// uses it any more.
 func (e *estate) replace() {
 	e.Helper()
 	begun, added, old := time.Now(), e.add(), e.instances[0]
 	e.register()
 	for _, c := range e.callers {
 		until(e.T, c.name+" reaches "+added.name, func() error {
-			if got := c.answeredBy(); got != added.name {
-				return fmt.Errorf("%s answered", got)
+			if !c.uses(added) {
+				return fmt.Errorf("%s answered", c.answeredBy())
 			}
 			return nil
 		})
@@ -199,7 +179,15 @@ func (e *estate) replace() {
 			return err
 		})
 	}
-	e.Logf("%s answers all callers after %s, and no Envoy has %s after %s", added.name, reached.Round(time.Millisecond), old.name,
+	for _, c := range e.callers {
+		until(e.T, c.name+" leaves "+old.name, func() error {
+			if c.uses(old) {
+				return errors.New("it still answers")
+			}
+			return nil
+		})
+	}
+	e.Logf("%s answers all callers after %s, and none uses %s after %s", added.name, reached.Round(time.Millisecond), old.name,
 		time.Since(begun).Round(time.Millisecond))
 	old.stop()
 }
@@ -227,6 +215,8 @@ func (e *estate) startAgain(relay string) {
 func (e *estate) settle(during string, may int) {
 	e.Helper()
 	total, slowest := 0, time.Duration(0)
+	step := stepCalls{during, map[string]string{}}
+	e.steps = append(e.steps, step)
 	for _, c := range e.callers {
 		until(e.T, c.name+" goes on", func() error {
 			if made := c.made(); made < 20 {
@@ -236,6 +226,7 @@ func (e *estate) settle(during string, may int) {
 		})
 		count, failed, slow := c.take()
 		total, slowest = total+count, max(slowest, slow)
+		step.calls[c.name] = fmt.Sprintf("%d/%d", count-len(failed), count)
 		if len(failed) > may {
 			e.Errorf("while %s: %s: %d of %d calls failed: %v", during, c.name, len(failed), count, errors.Join(failed...))
 		}
@@ -243,19 +234,27 @@ func (e *estate) settle(during string, may int) {
 	e.Logf("while %s: %d calls, the slowest took %s", during, total, slowest.Round(time.Millisecond))
 }
 
-// renewCertificate gives the Envoys a new certificate, and returns when they use it. Envoy notices only files that replace others.
-func (e *estate) renewCertificate() {
+// issueWorkload returns a new certificate for a workload.
+func (e *estate) issueWorkload(name string) identity.Files {
 	e.Helper()
 	authorities, err := ca.OpenAuthorities(e.path("certificates", "authorities"), trustDomain, time.Hour)
 	e.must(err)
-	id := identity.ID{TrustDomain: trustDomain, Role: identity.RoleWorkload, Name: "renewed"}
-	now, next := e.site.Workload(center), identity.Files{Cert: e.path("tls.crt"), Key: e.path("tls.key"), CA: e.path("ca.crt")}
-	e.must(authorities.Issue(ca.Request{ID: id, Validity: time.Hour}, next))
+	folder := e.TempDir()
+	files := identity.Files{Cert: filepath.Join(folder, "tls.crt"), Key: filepath.Join(folder, "tls.key"), CA: filepath.Join(folder, "ca.crt")}
+	id := identity.ID{TrustDomain: trustDomain, Role: identity.RoleWorkload, Name: name}
+	e.must(authorities.Issue(ca.Request{ID: id, Validity: time.Hour}, files))
+	return files
+}
+
+// renewCertificate gives the Envoys a new certificate, and returns when they use it. Envoy notices only files that replace others.
+func (e *estate) renewCertificate() {
+	e.Helper()
+	now, next := e.site.Workload(center), e.issueWorkload("renewed")
 	e.must(errors.Join(os.Rename(next.Key, now.Key), os.Rename(next.Cert, now.Cert)))
 	for _, proxy := range e.proxies {
 		until(e.T, proxy.name+" reads its new certificate", func() error {
 			text, err := proxy.page("/certs")
-			if err == nil && !strings.Contains(text, id.String()) {
+			if err == nil && !strings.Contains(text, "/workload/renewed") {
 				err = errors.New(text)
 			}
 			return err

@@ -20,9 +20,17 @@ const (
 	lookEach = 20 * time.Millisecond
 )
 
+// compiled is the folder for the programs that tests compile.
+var compiled string
+
 func TestMain(m *testing.M) {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go reports each connection that ends with a server
-	os.Exit(m.Run())
+	var err error
+	if compiled, err = os.MkdirTemp("", "pentad-callers-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(compiled)
+	m.Run()
 }
 
 // executable returns the file that an environment variable names.

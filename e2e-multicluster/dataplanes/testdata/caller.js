@@ -1,12 +1,26 @@
-// Makes a call for each line of the input, and prints the instance that answered, or an error.
+// Makes a call for each line "SERVICE SHARD" of the input. It prints "0 INSTANCE", or the status code and the message.
 const grpc = require('@grpc/grpc-js');
 require('@grpc/grpc-js-xds').register();
 
-const client = new grpc.Client('xds:///' + process.argv[2], grpc.credentials.createInsecure());
 const bytes = (b) => b;
-require('readline').createInterface({input: process.stdin}).on('line', () => {
+const HealthClient = grpc.makeGenericClientConstructor({
+  check: {path: '/grpc.health.v1.Health/Check', requestSerialize: bytes, responseDeserialize: bytes},
+});
+const request = Buffer.alloc(0);
+
+function connect(service) {
+  const client = new HealthClient('xds:///' + service, grpc.credentials.createInsecure());
+  return client;
+}
+
+const clients = {};
+require('readline').createInterface({input: process.stdin}).on('line', (line) => {
+  const [service, shard] = line.split(' ');
+  const client = clients[service] ??= connect(service);
   let instance;
-  client.makeUnaryRequest('/grpc.health.v1.Health/Check', bytes, bytes, Buffer.alloc(0), {deadline: Date.now() + 60000}, (error) => {
-    console.log(error ? 'error: ' + error.message.replaceAll('\n', ' ') : instance);
-  }).on('metadata', (header) => { instance = header.get('instance')[0]; });
+  const done = (error) => console.log(error ? `${error.code} ${error.details.replaceAll('\n', ' ')}` : `0 ${instance}`);
+  const metadata = new grpc.Metadata();
+  metadata.set('x-pentad-shard', shard);
+  const call = client.check(request, metadata, {deadline: Date.now() + 60000}, done);
+  call.on('metadata', (header) => { instance = header.get('instance')[0]; });
 });

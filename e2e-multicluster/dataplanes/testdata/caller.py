@@ -1,13 +1,21 @@
-# Makes a call for each line of the input, and prints the instance that answered, or an error.
+# Makes a call for each line "SERVICE SHARD" of the input. It prints "0 INSTANCE", or the status code and the message.
+import functools
 import sys
 
 import grpc
 
-channel = grpc.insecure_channel("xds:///" + sys.argv[1])
-check = channel.unary_unary("/grpc.health.v1.Health/Check")
-for _ in sys.stdin:
+
+@functools.cache
+def connect(service):
+    channel = grpc.insecure_channel("xds:///" + service)
+    return channel.unary_unary("/grpc.health.v1.Health/Check")
+
+
+for line in sys.stdin:
+    service, shard = line.split()
+    check, request = connect(service), b""
     try:
-        _, call = check.with_call(b"", timeout=60)
-        print(dict(call.initial_metadata())["instance"], flush=True)
+        response, call = check.with_call(request, metadata=[("x-pentad-shard", shard)], timeout=60)
+        print(0, dict(call.initial_metadata())["instance"], flush=True)
     except grpc.RpcError as error:
-        print("error:", error.code(), error.details().replace("\n", " "), flush=True)
+        print(error.code().value[0], error.details().replace("\n", " "), flush=True)
