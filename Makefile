@@ -90,7 +90,7 @@ e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and
 	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,30m) -vet=off $(if $(RUN),-run '$(RUN)') \
 		./e2e-multicluster/kube/providers ./e2e-multicluster/clusters
 
-e2e-dataplanes: build ## test calls through real Envoys while endpoints, relays and servers come and go (RUN=name: only those tests)
+e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages while endpoints, relays and servers come and go (RUN=name: only those tests)
 	@RUN="$(RUN)" tools/e2e-dataplanes.sh
 
 FUZZTIME ?= 10s

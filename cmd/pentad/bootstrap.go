@@ -35,7 +35,8 @@ updates. Addresses become an ipv4: or ipv6: URI, which C-core and grpc-js suppor
 with the package xds-relay/bootstrap/ipv4. A host name that resolves to all relays works without that, and is the only form
 that C-core can use with certificates. "pentad certs issue relay" prints the name that the relays of a cluster share.
 
-Beside a "pentad sidecar", --sidecar /run/pentad/sidecar.sock replaces relays and certificates. Every gRPC library with xDS works then.`,
+Beside a "pentad sidecar", --sidecar /run/pentad/sidecar.sock replaces relays and certificates. Node and older versions of
+C-core need that. Java needs the sidecar's loopback port instead: --sidecar 127.0.0.1:15010.`,
 		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if certificates != (bootstrap.Certificates{}) {

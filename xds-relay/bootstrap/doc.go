@@ -17,7 +17,7 @@
 //
 // With TLS, a client checks the host name, which all relays then share. With a list of addresses, grpc-go with ipv4.Register checks
 // each relay's certificate against its own address. The C core checks each against the whole list, which no certificate
-// matches. So clients with the C core need a host name. grpc-js has no TLS for xDS.
+// matches. So clients with the C core need a host name. grpc-js has no TLS for xDS, and gRPC Java ignores the certificate files.
 //
 // Beside a sidecar, the file names its Unix socket, or its loopback port for libraries without Unix sockets. This is for clients that have
 // no TLS credentials for xDS: the sidecar has the certificate, and goes on to the next relay.

@@ -32,20 +32,21 @@ func main() {
 			}
 			conns[service] = conn
 		}
-		call(conns[service], shard)
+		if err := call(conns[service], shard); err != nil {
+			fmt.Printf("%d %q\n", status.Code(err), err)
+		}
 	}
 }
 
-func call(conn *grpc.ClientConn, shard string) {
+func call(conn *grpc.ClientConn, shard string) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var header metadata.MD
 	request, options := &healthpb.HealthCheckRequest{}, []grpc.CallOption{grpc.Header(&header)}
 	ctx = metadata.AppendToOutgoingContext(ctx, "x-pentad-shard", shard)
-	_, err := healthpb.NewHealthClient(conn).Check(ctx, request, options...)
-	if err != nil {
-		fmt.Printf("%d %q\n", status.Code(err), err)
-		return
+	_, err = healthpb.NewHealthClient(conn).Check(ctx, request, options...)
+	if err == nil {
+		fmt.Println(0, header.Get("instance")[0])
 	}
-	fmt.Println(0, header.Get("instance")[0])
+	return err
 }

@@ -8,7 +8,8 @@ import grpc
 @functools.cache
 def connect(service):
     channel = grpc.insecure_channel("xds:///" + service)
-    return channel.unary_unary("/grpc.health.v1.Health/Check")
+    check = channel.unary_unary("/grpc.health.v1.Health/Check")
+    return check
 
 
 for line in sys.stdin:
