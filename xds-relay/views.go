@@ -43,6 +43,11 @@ func classes(at process.Place) []class {
 			view:  render.View{Class: render.ClassMOSN, Region: at.Region, Center: at.Center},
 			takes: func(n serve.Node) bool { return n.Agent == serve.MOSN },
 		},
+		{
+			view:      render.View{Class: render.ClassGateway, Region: at.Region, Center: at.Center},
+			takes:     func(n serve.Node) bool { return n.Agent == "gateway" },
+			listeners: func(n serve.Node) ([]string, error) { return render.GatewayListeners(n.Metadata) },
+		},
 	}
 }
 
@@ -158,7 +163,7 @@ func (r *rendition) update(u discovery.Update) (err error) {
 		}
 	case u.First:
 		err = r.begin(u.Catalog)
-	case len(u.Changed) > 0:
+	default: // the front of gateways may change although no service does
 		_, err = r.renderer.Update(u.Catalog, u.Changed, r.resources)
 	}
 	return err

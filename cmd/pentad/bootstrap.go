@@ -17,7 +17,7 @@ func newBootstrapCommand() *cobra.Command {
 		Short: "Write the bootstrap configuration of a data plane",
 		Args:  exactArgs(),
 	}
-	cmd.AddCommand(newBootstrapGRPCCommand(), newBootstrapEnvoyCommand(), newBootstrapMOSNCommand())
+	cmd.AddCommand(newBootstrapGRPCCommand(), newBootstrapEnvoyCommand(), newBootstrapGatewayCommand(), newBootstrapMOSNCommand())
 	return cmd
 }
 
@@ -96,13 +96,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 			if err != nil {
 				return &process.UsageError{Err: err}
 			}
-			for name, content := range secrets {
-				if err := process.ReplaceFile(filepath.Join(config.Secrets, name), content, 0o644); err != nil {
-					return fmt.Errorf("secrets: %w", err)
-				}
-			}
-			_, err = os.Stdout.Write(text)
-			return err
+			return writeEnvoy(text, secrets, config.Secrets)
 		},
 	}
 	flags := cmd.Flags()
@@ -113,4 +107,15 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")
 	return cmd
+}
+
+// writeEnvoy writes the files for secrets into a folder, and then the bootstrap to standard output.
+func writeEnvoy(text []byte, secrets map[string][]byte, folder string) error {
+	for name, content := range secrets {
+		if err := process.ReplaceFile(filepath.Join(folder, name), content, 0o644); err != nil {
+			return fmt.Errorf("secrets: %w", err)
+		}
+	}
+	_, err := os.Stdout.Write(text)
+	return err
 }

@@ -15,6 +15,12 @@ type lateField struct {
 // lateFields are all late fields by kind, the highest level first. If a validation rule is relaxed, add the values that only the
 // new rule accepts.
 var lateFields = map[string][]lateField{
+	KindServicePolicy: {
+		{4, "spec.gateway", func(o Object) bool { return o.(*ServicePolicy).Spec.Gateway != nil }},
+	},
+	KindUnitization: {
+		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
+	},
 	KindSwitchover: {
 		{4, "spec.dryRun", func(o Object) bool { return o.(*Switchover).Spec.DryRun }},
 	},

@@ -39,6 +39,9 @@ type ServicePolicySpec struct {
 	// timeouts limit the duration of calls.
 	// +optional
 	Timeouts *Timeouts `json:"timeouts,omitempty"`
+	// gateway opens the service to requests from outside. Only admins may set or change it.
+	// +optional
+	Gateway *GatewayRoutes `json:"gateway,omitempty"`
 }
 
 // FailoverScope is a place relative to the caller.
@@ -185,6 +188,7 @@ func ValidateServicePolicy(policy *ServicePolicy) field.ErrorList {
 	spec := field.NewPath("spec")
 	errs = append(errs, validateSubdomain(spec.Child("service"), policy.Spec.Service, "orders")...)
 	errs = append(errs, validateFailover(spec.Child("failover"), policy.Spec.Failover)...)
+	errs = append(errs, validateGateway(spec.Child("gateway"), policy.Spec.Gateway)...)
 	if timeouts := policy.Spec.Timeouts; timeouts != nil {
 		path := spec.Child("timeouts")
 		errs = append(errs, validateTimeout(path.Child("request"), timeouts.Request)...)
@@ -255,8 +259,8 @@ func validateTimeout(path *field.Path, timeout *metav1.Duration) field.ErrorList
 }
 
 func validateServicePolicyReferences(policy, _ *ServicePolicy, lookup Lookup) field.ErrorList {
-	var errs field.ErrorList
 	spec := field.NewPath("spec")
+	errs := validateGatewayReferences(spec.Child("gateway"), policy, lookup)
 	if other, ok := lookup.PolicyOf(policy.Spec.Service); ok && other != policy.Name {
 		err := field.Duplicate(spec.Child("service"), policy.Spec.Service)
 		err.Detail = fmt.Sprintf("service policy %q is already for this service, and a service has one policy", other)

@@ -25,6 +25,11 @@ type UnitizationSpec struct {
 	// must be absent.
 	// +optional
 	Key *ShardingKey `json:"key,omitempty"`
+	// keySources lists where else gateways look for the key, after key.header. They refuse a request in which two sources have different
+	// keys. The list may be changed.
+	// +optional
+	// +listType=atomic
+	KeySources []KeySource `json:"keySources,omitempty"`
 	// overrides map single keys to another shard than the function does. They can't be changed, because a key would then change its
 	// shard, and perhaps its unit, without a switchover.
 	// +optional

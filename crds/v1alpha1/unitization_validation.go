@@ -39,6 +39,7 @@ func ValidateUnitization(unitization *Unitization) field.ErrorList {
 		return append(errs, field.Invalid(path.Child("shards"), spec.Shards, fmt.Sprintf("must be 1 to %d", MaxShards)))
 	}
 	errs = append(errs, validateKey(path, spec)...)
+	errs = append(errs, validateKeySources(path.Child("keySources"), spec)...)
 	errs = append(errs, validateOverrides(path.Child("overrides"), spec)...)
 	errs = append(errs, validateUnits(path.Child("units"), spec)...)
 	errs = append(errs, validateServices(path.Child("services"), spec)...)

@@ -116,8 +116,18 @@ func (in FailoverTier) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in GatewayRoutes) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.GatewayRoutes"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in KeyOverride) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.KeyOverride"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in KeySource) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.KeySource"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

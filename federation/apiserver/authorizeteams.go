@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apiserver/pkg/admission"
@@ -90,6 +91,18 @@ func (ownPolicies) Validate(_ context.Context, a admission.Attributes, _ admissi
 			return admission.NewForbidden(a, fmt.Errorf("spec.service: %q does not belong to your team: writing its policy requires group %s%s or %s, but %q has %q",
 				service, TeamPrefix, service, AdminGroup, a.GetUserInfo().GetName(), groups))
 		}
+	}
+	if now := gatewayOf(a.GetObject()); now != nil && !equality.Semantic.DeepEqual(now, gatewayOf(a.GetOldObject())) {
+		return admission.NewForbidden(a, fmt.Errorf("spec.gateway: opening %q to requests from outside requires group %s: the groups %s* may only keep or remove this field",
+			now.Hosts, AdminGroup, TeamPrefix))
+	}
+	return nil
+}
+
+// gatewayOf returns spec.gateway of a policy. The object may be nil.
+func gatewayOf(object runtime.Object) *v1alpha1.GatewayRoutes {
+	if policy, ok := object.(*v1alpha1.ServicePolicy); ok {
+		return policy.Spec.Gateway
 	}
 	return nil
 }

@@ -9,8 +9,10 @@ import (
 
 func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 	t.Parallel()
-	s := serve(t, newAuthority(t), newEstate(t, 1).members[0])
+	e := newEstate(t, 1)
+	s := serve(t, newAuthority(t), e.members[0])
 	s.ready(t)
+	e.conditioned() // spec.gateway needs the same level
 	const policies, label = api + "servicepolicies", `{"metadata":{"labels":{"a":"b"}}}`
 	policy := func(name, service string) string {
 		return fmt.Sprintf(`{"apiVersion":"pentad.dev/v1alpha1","kind":"ServicePolicy","metadata":{"name":%q},"spec":{"service":%q}}`, name, service)
@@ -20,6 +22,7 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 			t.Fatalf("policy of %s: %d %s", service, a.code, a.body)
 		}
 	}
+	const public = `{"spec":{"gateway":{"hosts":["shop.example.com"],"port":"http"}}}`
 	const team, namespace = TeamPrefix + "orders", TeamPrefix + "*.shop"
 	for _, c := range []struct {
 		group, method, path, as, body string
@@ -42,6 +45,12 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 		{team, "DELETE", policies + "?labelSelector=a=b", asJSON, "", http.StatusForbidden},
 		{team, "PATCH", policies + "/orders/status", asMerge, label, http.StatusForbidden},
 		{team, "POST", api + "centers", asJSON, centerJSON(`"name":"hz-a"`), http.StatusForbidden},
+
+		{team, "PATCH", policies + "/orders", asMerge, public, http.StatusForbidden},
+		{AdminGroup, "PATCH", policies + "/orders", asMerge, public, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, label, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"gateway":{"port":"admin"}}}`, http.StatusForbidden},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"gateway":null}}`, http.StatusOK},
 
 		{namespace, "PATCH", policies + "/payments", asMerge, label, http.StatusOK},
 		{namespace, "POST", policies, asJSON, policy("stock", "stock.shop"), http.StatusCreated},

@@ -37,7 +37,8 @@ type intent struct {
 	policies map[string]decoded[*v1alpha1.ServicePolicySpec]
 	// policyOf holds the names of the ServicePolicies of each service. The intent allows only one. If there were two,
 	// every catalog would use the first by name.
-	policyOf map[string][]string
+	policyOf      map[string][]string
+	policyChanges uint64
 
 	// livenesses holds the quorum's decisions, by cluster.
 	livenesses map[string]decoded[*modelpb.Liveness]
@@ -195,6 +196,7 @@ func (c *Catalog) declarePolicy(name string, value []byte, touched changes) erro
 	if !changed {
 		return err
 	}
+	c.intent.policyChanges++
 	if old != nil {
 		names := slices.DeleteFunc(c.intent.policyOf[old.Service], func(n string) bool { return n == name })
 		if c.intent.policyOf[old.Service] = names; len(names) == 0 {

@@ -22,6 +22,7 @@ func (g *Guard) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
 		d := g.Check(info.FullMethod, metadata.ValueFromIncomingContext(ctx, HeaderShard))
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
+			_ = grpc.SetTrailer(ctx, r.trailer()) // it fails only outside of a gRPC server
 			return nil, r
 		}
 		defer d.Release()
@@ -44,6 +45,7 @@ func (g *Guard) StreamServerInterceptor() grpc.StreamServerInterceptor {
 		d := g.Check(info.FullMethod, shards)
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
+			ss.SetTrailer(r.trailer())
 			return r
 		}
 		s := &serverStream{ServerStream: ss, guard: g, method: info.FullMethod, shards: shards, now: d}
@@ -55,6 +57,15 @@ func (g *Guard) StreamServerInterceptor() grpc.StreamServerInterceptor {
 		}
 		return err
 	}
+}
+
+// trailer lets a gateway repeat a refused call at the right cell: it can't read the details of a status. Only calls that have not reached
+// their handler get it, because the gateway repeats all messages.
+func (r *Refusal) trailer() metadata.MD {
+	if r.Reason != WrongCell || r.Cell == "" {
+		return nil
+	}
+	return metadata.Pairs(headerReason, string(r.Reason), HeaderCell, r.Cell)
 }
 
 // serverStream checks the messages of a stream.

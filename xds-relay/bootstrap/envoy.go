@@ -41,15 +41,20 @@ func Envoy(c EnvoyConfig) (text []byte, secrets map[string][]byte, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
+	return encodeAll(c.file(tree{"listeners": listeners}), c.secrets())
+}
+
+// file returns the bootstrap of an Envoy that sends this metadata to relays, and has these other static clusters.
+func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 	node := tree{
 		"id": c.Node, "cluster": c.Node, "locality": tree{"region": c.Region, "zone": c.Center},
-		"metadata": tree{"pentad.dev": tree{"listeners": listeners}},
+		"metadata": tree{"pentad.dev": metadata},
 	}
 	if c.Workload != "" {
 		node["cluster"] = c.Workload
 	}
 	ads := tree{"ads": tree{}, "resource_api_version": "V3"}
-	text, err = encode(tree{
+	return tree{
 		"node":  node,
 		"admin": tree{"address": socket(c.Admin)},
 		"dynamic_resources": tree{
@@ -62,13 +67,21 @@ func Envoy(c EnvoyConfig) (text []byte, secrets map[string][]byte, err error) {
 			},
 			"lds_config": ads, "cds_config": ads,
 		},
-		"static_resources": tree{"clusters": []tree{c.relays()}},
-	})
-	if err != nil || c.Certificates == nil {
-		return text, nil, err
+		"static_resources": tree{"clusters": append([]tree{c.relays()}, clusters...)},
 	}
-	secrets, err = c.secrets()
-	return text, secrets, err
+}
+
+// encodeAll encodes a bootstrap, and a file for each secret.
+func encodeAll(file tree, secrets map[string]tree) (text []byte, files map[string][]byte, err error) {
+	files = map[string][]byte{}
+	for name, content := range secrets {
+		content["@type"], content["name"] = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret", name
+		if files[name+".json"], err = encode(tree{"resources": []tree{content}}); err != nil {
+			return nil, nil, err
+		}
+	}
+	text, err = encode(file)
+	return text, files, err
 }
 
 func encode(t tree) ([]byte, error) {
@@ -150,7 +163,7 @@ func (c EnvoyConfig) relays() tree {
 func (c EnvoyConfig) tls() tree {
 	file := func(name string) tree {
 		return tree{"name": name, "sds_config": tree{
-			"resource_api_version": "V3", "path_config_source": tree{"path": watched(filepath.Join(c.Secrets, name+".json"))},
+			"resource_api_version": "V3", "path_config_source": tree{"path": c.secretFile(name)},
 		}}
 	}
 	return tree{
@@ -170,22 +183,23 @@ func (c EnvoyConfig) tls() tree {
 	}
 }
 
-// secrets returns the files that refer to the certificates.
-func (c EnvoyConfig) secrets() (map[string][]byte, error) {
-	files := map[string][]byte{}
-	file := func(path string) tree { return tree{"filename": watched(path)} }
-	for name, content := range map[string]tree{
-		certificateSecret: {"tls_certificate": tree{"certificate_chain": file(c.Certificates.Certificate), "private_key": file(c.Certificates.Key)}},
-		authoritiesSecret: {"validation_context": tree{"trusted_ca": file(c.Certificates.CA)}},
-	} {
-		content["@type"], content["name"] = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret", name
-		text, err := encode(tree{"resources": []tree{content}})
-		if err != nil {
-			return nil, err
-		}
-		files[name+".json"] = text
+// secrets returns the secrets that refer to the certificates, by name.
+func (c EnvoyConfig) secrets() map[string]tree {
+	if c.Certificates == nil {
+		return map[string]tree{}
 	}
-	return files, nil
+	return map[string]tree{
+		certificateSecret: keyPair(c.Certificates.Certificate, c.Certificates.Key),
+		authoritiesSecret: {"validation_context": tree{"trusted_ca": tree{"filename": watched(c.Certificates.CA)}}},
+	}
+}
+
+func keyPair(certificate, key string) tree {
+	return tree{"tls_certificate": tree{"certificate_chain": tree{"filename": watched(certificate)}, "private_key": tree{"filename": watched(key)}}}
+}
+
+func (c EnvoyConfig) secretFile(name string) string {
+	return watched(filepath.Join(c.Secrets, name+".json"))
 }
 
 // watched returns a path in a form that Envoy can watch for changes: it must contain a slash.

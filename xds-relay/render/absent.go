@@ -21,7 +21,7 @@ const nowhere = "absent"
 // It returns false if this package does not render the type, if the name is empty, or if it is the name of a Listener of a server or
 // an Envoy, for which only OnDemand gives an answer.
 func Absent(typeURL, name string, v View) (Resource, bool) {
-	if name == "" || v.Validate() != nil || typeURL == TypeListener && (IsServerListener(name) || v.Class == ClassEnvoy) {
+	if name == "" || v.Validate() != nil || typeURL == TypeListener && (IsServerListener(name) || v.Class.isEnvoy()) {
 		return Resource{}, false
 	}
 	var r Resource

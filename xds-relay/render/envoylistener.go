@@ -33,10 +33,24 @@ const defaultListener = listenHTTP + "/127.0.0.1:15001"
 
 // Listeners returns the names of the Listeners that an Envoy lists in the metadata of its node, under pentad.dev and listeners. Its
 // addresses and TCP ports belong to its machine, so the relay can't know them.
-func Listeners(metadata map[string]any) ([]string, error) {
+func Listeners(metadata map[string]any) ([]string, error) { return ClassEnvoy.ownListeners(metadata) }
+
+// GatewayListeners is like Listeners, for a gateway.
+func GatewayListeners(metadata map[string]any) ([]string, error) {
+	return ClassGateway.ownListeners(metadata)
+}
+
+func (c Class) ownListener(name string) (Resource, error) {
+	if c == ClassGateway {
+		return gatewayListener(name)
+	}
+	return EgressListener(name)
+}
+
+func (c Class) ownListeners(metadata map[string]any) ([]string, error) {
 	ours, _ := metadata[sinceKey].(map[string]any)
 	list, ok := ours["listeners"]
-	if !ok {
+	if !ok && c == ClassEnvoy {
 		return []string{defaultListener}, nil
 	}
 	items, ok := list.([]any)
@@ -50,7 +64,7 @@ func Listeners(metadata map[string]any) ([]string, error) {
 	names := make([]string, len(items))
 	for i, item := range items {
 		names[i], _ = item.(string)
-		if _, err := EgressListener(names[i]); err != nil {
+		if _, err := c.ownListener(names[i]); err != nil {
 			return nil, field.Invalid(path.Index(i), item, err.Error())
 		}
 	}
@@ -88,30 +102,35 @@ func httpListener(name string, at netip.AddrPort) (Resource, error) {
 		return Resource{}, err
 	}
 	return egress(name, at, "envoy.filters.network.http_connection_manager", &hcmv3.HttpConnectionManager{
-		StatPrefix:  name,
-		CodecType:   hcmv3.HttpConnectionManager_AUTO,
-		HttpFilters: filters,
-		RouteSpecifier: &hcmv3.HttpConnectionManager_ScopedRoutes{ScopedRoutes: &hcmv3.ScopedRoutes{
-			Name: "services",
-			ScopeKeyBuilder: &hcmv3.ScopedRoutes_ScopeKeyBuilder{
-				Fragments: []*hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder{{
-					Type: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor_{
-						HeaderValueExtractor: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor{
-							Name:        ":authority",
-							ExtractType: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor_Index{},
-						},
-					},
-				}},
-			},
-			RdsConfigSource: ads(),
-			ConfigSpecifier: &hcmv3.ScopedRoutes_ScopedRds{ScopedRds: &hcmv3.ScopedRds{ScopedRdsConfigSource: ads()}},
-		}},
+		StatPrefix:     name,
+		CodecType:      hcmv3.HttpConnectionManager_AUTO,
+		HttpFilters:    filters,
+		RouteSpecifier: scopedBy(":authority"),
 		// By default, Envoy ends streams after 5 minutes without a message. Only policies limit calls.
 		StreamIdleTimeout:          durationpb.New(0),
 		UpgradeConfigs:             []*hcmv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
 		ServerHeaderTransformation: hcmv3.HttpConnectionManager_PASS_THROUGH,
 		LocalReplyConfig:           unknownHost(),
 	})
+}
+
+// scopedBy chooses the RouteConfiguration by the value of a header.
+func scopedBy(header string) *hcmv3.HttpConnectionManager_ScopedRoutes {
+	return &hcmv3.HttpConnectionManager_ScopedRoutes{ScopedRoutes: &hcmv3.ScopedRoutes{
+		Name: "services",
+		ScopeKeyBuilder: &hcmv3.ScopedRoutes_ScopeKeyBuilder{
+			Fragments: []*hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder{{
+				Type: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor_{
+					HeaderValueExtractor: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor{
+						Name:        header,
+						ExtractType: &hcmv3.ScopedRoutes_ScopeKeyBuilder_FragmentBuilder_HeaderValueExtractor_Index{},
+					},
+				},
+			}},
+		},
+		RdsConfigSource: ads(),
+		ConfigSpecifier: &hcmv3.ScopedRoutes_ScopedRds{ScopedRds: &hcmv3.ScopedRds{ScopedRdsConfigSource: ads()}},
+	}}
 }
 
 // unknownHost replaces Envoy's 404 for a host that names no service. Callers would take it for an answer of the service, and gRPC

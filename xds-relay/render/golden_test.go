@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 	"sigs.k8s.io/yaml"
 )
 
@@ -74,6 +75,13 @@ func renderScenario(t *testing.T, text []byte) []byte {
 		}
 		resources = append(resources, rendered...)
 	}
+	if s.view().Class == ClassGateway {
+		front, err := Front(w.catalog.Public())
+		if err != nil {
+			t.Fatal(err)
+		}
+		resources = append(resources, front...)
+	}
 	for _, n := range s.OnDemand {
 		r, ok := OnDemand(n.Type, n.Name, s.view())
 		if !ok {
@@ -108,6 +116,10 @@ func readable(t *testing.T, r Resource) any {
 	b, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(unpack(t, r))
 	if err != nil {
 		t.Fatal(err)
+	}
+	for name, script := range map[string]string{"gatewayfront.lua": frontScript, "gatewayretry.lua": retryScript} {
+		quoted, _ := protojson.Marshal(wrapperspb.String(script))
+		b = bytes.ReplaceAll(b, quoted[1:len(quoted)-1], []byte("-- "+name))
 	}
 	var out map[string]any
 	if err := json.Unmarshal(b, &out); err != nil {

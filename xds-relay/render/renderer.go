@@ -26,6 +26,8 @@ type Renderer struct {
 	view   View
 	served map[string]rendering
 	failed map[string]Failure
+	// front is 1 more than the catalog's PublicVersion from which the front of gateways was rendered.
+	front uint64
 }
 
 // Services is a catalog, or a snapshot of it.
@@ -54,7 +56,7 @@ func (r *Renderer) View() View { return r.view }
 
 // Begin renders the whole catalog as the first commit of a new incarnation of the feed. Call it after the catalog has received
 // every feed up to its commit mark, because it removes every name that is missing. An error comes from the feed. Failed returns
-// services that can't be rendered.
+// services that can't be rendered. The feed of gateways is complete only after the next Update, which adds their front.
 func (r *Renderer) Begin(c Services, incarnation uint64, log *feed.Log) (feed.Position, error) {
 	fresh := Renderer{view: r.view, served: map[string]rendering{}, failed: map[string]Failure{}}
 	var whole []feed.Change
@@ -93,10 +95,17 @@ func (r *Renderer) Update(c *catalog.Catalog, changed []string, log *feed.Log) (
 		}
 		u.replace(name, r.served[name], now)
 	}
+	front := c.PublicVersion() + 1
+	if r.view.Class == ClassGateway && front != r.front {
+		if resources, err := Front(c.Public()); r.check(frontName, resources, err) {
+			u.compare(nil, resources) // the feed leaves out what hasn't changed
+		}
+	}
 	at, err := log.Commit(u.changes...)
 	if err != nil {
 		return at, fmt.Errorf("render: %w", err)
 	}
+	r.front = front
 	for name, now := range u.served {
 		if now.service == nil {
 			delete(r.served, name)
@@ -130,7 +139,12 @@ func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
 	if err == nil {
 		now.bare, err = bareForms(r.served[name], now, r.view)
 	}
-	for _, res := range now.all() {
+	return now, r.check(name, now.all(), err)
+}
+
+// check reports whether the result of a rendering can be written, and records why not.
+func (r *Renderer) check(name string, resources []Resource, err error) bool {
+	for _, res := range resources {
 		// One resource that is too large for the feed must not block the commit for the other services.
 		if n := len(res.Body); n > feed.MaxValue {
 			err = fmt.Errorf("%s %q: %w: %d bytes, at most %d", res.Type, res.Name, feed.ErrTooLarge, n, feed.MaxValue)
@@ -138,10 +152,10 @@ func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
 	}
 	if err != nil {
 		r.failed[name] = Failure{Service: name, Err: err}
-		return rendering{}, false
+		return false
 	}
 	delete(r.failed, name)
-	return now, true
+	return true
 }
 
 // update collects the changes of one commit.

@@ -34,6 +34,12 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 		return rendering{}, err
 	}
 	s = s.OverTCP()
+	if v.Class == ClassGateway {
+		var refused string
+		if s, refused = public(s); len(s.Ports) == 0 {
+			return rendering{service: s, refused: refused}, nil
+		}
+	}
 	now := rendering{service: s}
 	same := likenessOf(before, s, v)
 	var errs [4]error

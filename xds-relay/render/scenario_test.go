@@ -37,7 +37,7 @@ type scenario struct {
 }
 
 type scenarioView struct {
-	// Class is "envoy", "mosn", or empty for gRPC.
+	// Class is "envoy", "mosn", "gateway", or empty for gRPC.
 	Class  string `json:"class"`
 	Region string `json:"region"`
 	Center string `json:"center"`
@@ -45,7 +45,7 @@ type scenarioView struct {
 
 func (s scenario) view() View {
 	v := View{Class: ClassGRPC, Region: s.View.Region, Center: s.View.Center}
-	for _, class := range []Class{ClassEnvoy, ClassMOSN} {
+	for _, class := range []Class{ClassEnvoy, ClassMOSN, ClassGateway} {
 		if s.View.Class == class.String() {
 			v.Class = class
 		}

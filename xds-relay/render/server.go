@@ -60,8 +60,8 @@ func ServerListener(name string) (Resource, error) {
 // OnDemand returns the content of a name that exists only because a client requests it: a gRPC server's Listener, or any Listener of
 // an Envoy. It returns false for all other names, and if the address in the name is invalid.
 func OnDemand(typeURL, name string, v View) (Resource, bool) {
-	if typeURL == TypeListener && v.Class == ClassEnvoy {
-		r, err := EgressListener(name)
+	if typeURL == TypeListener && v.Class.isEnvoy() {
+		r, err := v.Class.ownListener(name)
 		return r, err == nil
 	}
 	if typeURL != TypeListener || !IsServerListener(name) {

@@ -90,6 +90,11 @@ func listeners(s *catalog.Service, v View) ([]Resource, error) {
 	case ClassEnvoy:
 		scopes(s, &b)
 		return b.done(s)
+	case ClassGateway:
+		for _, p := range s.Ports { // at most one
+			b.add(scope(s.Name, portName(s.Name, p)))
+		}
+		return b.done(s)
 	case ClassMOSN: // its bootstrap names the routes
 		return nil, nil
 	}
@@ -155,6 +160,10 @@ func (v View) addRoutes(b *builder, config *routev3.RouteConfiguration, s *catal
 		if err := envoyRoutes(host, s, p); err != nil {
 			b.err = err
 		}
+	case ClassGateway:
+		if err := gatewayRoutes(config, s, p); err != nil {
+			b.err = err
+		}
 	case ClassMOSN:
 		host.Routes = mosnRoutes(host.GetRoutes(), s, p)
 	}
@@ -204,7 +213,7 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port) (Resource, error) {
 	c := edsCluster(name, connectTimeoutOf(s))
 	c.LbPolicy = v.balancing(s)
-	if v.Class == ClassEnvoy {
+	if v.Class.isEnvoy() {
 		if err := proxied(c, p); err != nil {
 			return Resource{}, err
 		}

@@ -21,6 +21,8 @@ const (
 	ClassEnvoy
 	// ClassMOSN contains MOSNs that are egress proxies of applications (mosn.go).
 	ClassMOSN
+	// ClassGateway contains Envoys that take requests from outside (gateway.go).
+	ClassGateway
 )
 
 func (c Class) String() string {
@@ -31,9 +33,14 @@ func (c Class) String() string {
 		return "envoy"
 	case ClassMOSN:
 		return "mosn"
+	case ClassGateway:
+		return "gateway"
 	}
 	return fmt.Sprintf("class(%d)", int(c))
 }
+
+// isEnvoy reports whether the data planes of a class are Envoys.
+func (c Class) isEnvoy() bool { return c == ClassEnvoy || c == ClassGateway }
 
 // View is a set of data planes that get the same resources, because they have the same capabilities and are in the same place.
 type View struct {
@@ -53,8 +60,8 @@ func (v View) from() tiers.From {
 // Validate returns an error for the first wrong field.
 func (v View) Validate() error {
 	switch {
-	case v.Class < ClassGRPC || v.Class > ClassMOSN:
-		return fmt.Errorf("view.class: unsupported value %s: must be %s, %s or %s", v.Class, ClassGRPC, ClassEnvoy, ClassMOSN)
+	case v.Class < ClassGRPC || v.Class > ClassGateway:
+		return fmt.Errorf("view.class: unsupported value %s: must be %s, %s, %s or %s", v.Class, ClassGRPC, ClassEnvoy, ClassMOSN, ClassGateway)
 	case v.Region == "":
 		return fmt.Errorf("view.region: required: the region of the data planes")
 	case v.Center == "":

@@ -14,8 +14,8 @@ import (
 //     all its routes.
 const MOSN = "mosn"
 
-// Agent returns the name of a data plane's program.
-func Agent(n *corev3.Node) string { return cmp.Or(n.GetUserAgentName(), declared(n, "program")) }
+// Agent returns the name of a data plane's program, or the one that its bootstrap declares, such as "gateway".
+func Agent(n *corev3.Node) string { return cmp.Or(declared(n, "program"), n.GetUserAgentName()) }
 
 // declared returns a text in the metadata of a node. MOSN sends neither a name nor a locality, so its bootstrap puts them there.
 func declared(n *corev3.Node, key string) string {

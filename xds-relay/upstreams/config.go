@@ -83,7 +83,7 @@ var (
 	// The name of a service contains none of the characters that end a prefix, so no resource of a service has such a prefix.
 	prefixPattern = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9.-]{0,62}[/_|]$`)
 	// ownPrefixes begin the names of Pentad's listeners.
-	ownPrefixes = []string{"dubbo/", "grpc/", "http/", "tcp/"}
+	ownPrefixes = []string{"dubbo/", "gateway/", "grpc/", "http/", "tcp/"}
 	reference   = regexp.MustCompile(`\$[0-9]?`)
 )
 

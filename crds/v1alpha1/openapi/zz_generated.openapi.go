@@ -117,7 +117,9 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EstateStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref),
 		v1alpha1.Evacuation{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref),
 		v1alpha1.FailoverTier{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref),
+		v1alpha1.GatewayRoutes{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref),
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
+		v1alpha1.KeySource{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref),
 		v1alpha1.Move{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Move(ref),
 		v1alpha1.OldPrimary{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OldPrimary(ref),
 		v1alpha1.OnSilence{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref),
@@ -4921,6 +4923,66 @@ func schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref common.ReferenceCall
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "GatewayRoutes says which requests from outside the gateways send to a service.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"hosts": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts are the public names of the service, in lower case and without a port, such as shop.example.com.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths limits the service to these paths of each host, and to all below them: /orders includes /orders/7, but not /orders7. Of the paths of several services, the longest applies. The service gets the whole path. Empty means /.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the name of the service's port that gets the requests, such as http.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"hosts", "port"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4946,6 +5008,47 @@ func schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref common.ReferenceCallb
 					},
 				},
 				Required: []string{"key", "shard"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "KeySource is a part of a request in which gateways look for the key. Exactly one field must be set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"cookie": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cookie is the name of a cookie.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"query": {
+						SchemaProps: spec.SchemaProps{
+							Description: "query is the name of a parameter in the URL.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is the beginning of a path, up to the segment with the key, such as /users/{key}. A segment * stands for any.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"claim": {
+						SchemaProps: spec.SchemaProps{
+							Description: "claim is the name of a claim in the request's bearer token (JWT), such as sub. Its value must be a string.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
 			},
 		},
 	}
@@ -5536,12 +5639,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 							Ref:         ref(v1alpha1.Timeouts{}.OpenAPIModelName()),
 						},
 					},
+					"gateway": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gateway opens the service to requests from outside. Only admins may set or change it.",
+							Ref:         ref(v1alpha1.GatewayRoutes{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"service"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
+			v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
 	}
 }
 
@@ -6599,6 +6708,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 							Ref:         ref(v1alpha1.ShardingKey{}.OpenAPIModelName()),
 						},
 					},
+					"keySources": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "keySources lists where else gateways look for the key, after key.header. They refuse a request in which two sources have different keys. The list may be changed.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.KeySource{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"overrides": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -6690,7 +6817,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
+			v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.KeySource{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
 	}
 }
 

@@ -1,0 +1,37 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// Public is a service that requests from outside may reach. Its parts are immutable and shared.
+type Public struct {
+	Service string
+	Gateway *v1alpha1.GatewayRoutes
+	// Unitization is the name of the Unitization that binds the service, and Spec is its spec. Both are empty for a plain service.
+	Unitization string
+	Spec        *v1alpha1.UnitizationSpec
+}
+
+// Public returns the services whose policies have routes for gateways, by name. It includes those that no cluster exports, because their
+// requests must not reach another service with a shorter path.
+func (c *Catalog) Public() (all []Public) {
+	for service := range c.intent.policyOf {
+		p := Public{Service: service, Gateway: c.intent.policy(service).Gateway}
+		if p.Gateway == nil {
+			continue
+		}
+		if bound := c.intent.boundBy[service]; len(bound) > 0 {
+			p.Unitization, p.Spec = bound[0].name, bound[0].spec
+		}
+		all = append(all, p)
+	}
+	slices.SortFunc(all, func(a, b Public) int { return cmp.Compare(a.Service, b.Service) })
+	return all
+}
+
+// PublicVersion returns a number that grows whenever a policy or a Unitization changes.
+func (c *Catalog) PublicVersion() uint64 { return c.intent.rules + c.intent.policyChanges }

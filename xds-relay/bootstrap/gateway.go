@@ -1,0 +1,135 @@
+package bootstrap
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"strconv"
+
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// GatewayConfig describes an Envoy that takes requests from outside.
+type GatewayConfig struct {
+	Config
+	// Listen is the IP address and port for callers. Admin and Secrets are as in EnvoyConfig.
+	Listen, Admin, Secrets string
+	// TLSCert and TLSKey are the PEM files that callers see. Plaintext says that there are none on purpose.
+	TLSCert, TLSKey string
+	Plaintext       bool
+	// Proxies is the number of HTTP proxies in front of the gateway, whose entries in X-Forwarded-For it trusts.
+	Proxies uint8
+	// JWKS is the URL of the keys that sign bearer tokens. It may be empty. JWKSCA is the PEM file that verifies its server.
+	JWKS, JWKSCA string
+}
+
+// The Listener that relays render refers to these names.
+const publicSecret, keysCluster = "public", "pentad-jwks"
+
+const (
+	// maxListenerName is the longest name that relays accept.
+	maxListenerName = 1024
+	// maxConnections limits the callers' connections, so that they can't take all memory.
+	maxConnections = 50_000
+)
+
+// Gateway is like Envoy, for a gateway.
+func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error) {
+	envoy := EnvoyConfig{Config: c.Config, Admin: c.Admin, Secrets: c.Secrets}
+	listener, errs := c.listener(envoy.secretFile(publicSecret))
+	clusters, keysErrs := c.keyServer()
+	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), append(errs, keysErrs...).ToAggregate()}); err != nil {
+		return nil, nil, fmt.Errorf("bootstrap: %w", err)
+	}
+	file := envoy.file(tree{"program": "gateway", "listeners": []string{listener}}, clusters...)
+	file["overload_manager"] = tree{"resource_monitors": []tree{{
+		"name": "envoy.resource_monitors.global_downstream_max_connections",
+		"typed_config": tree{
+			"@type":                             "type.googleapis.com/envoy.extensions.resource_monitors.downstream_connections.v3.DownstreamConnectionsConfig",
+			"max_active_downstream_connections": maxConnections,
+		},
+	}}}
+	file["admin"] = tree{"address": socket(c.Admin), "ignore_global_conn_limit": true}
+	all := envoy.secrets()
+	if !c.Plaintext {
+		all[publicSecret] = keyPair(c.TLSCert, c.TLSKey)
+	}
+	return encodeAll(file, all)
+}
+
+// listener returns the name from which relays render the gateway's Listener.
+func (c GatewayConfig) listener(secretFile string) (string, field.ErrorList) {
+	admin, errs := loopback(field.NewPath("admin"), c.Admin)
+	at, err := netip.ParseAddrPort(c.Listen)
+	switch {
+	case err != nil || at.Port() == 0 || at.Addr().Zone() != "":
+		errs = append(errs, field.Invalid(field.NewPath("listen"), c.Listen, "must be an IP address with a port, as in 0.0.0.0:8443"))
+	case at == admin, at.Port() == admin.Port() && at.Addr().IsUnspecified():
+		errs = append(errs, field.Invalid(field.NewPath("admin"), c.Admin, "must have another port than listen"))
+	}
+	query := url.Values{}
+	switch {
+	case c.Plaintext && c.TLSCert+c.TLSKey != "":
+		errs = append(errs, field.Forbidden(field.NewPath("plaintext"), "must not be set together with tls-cert or tls-key"))
+	case c.Plaintext:
+	case c.TLSCert == "" || c.TLSKey == "":
+		errs = append(errs, field.Required(field.NewPath("tls-cert"),
+			"together with tls-key, the PEM files for the public hosts; or plaintext, behind a load balancer that ends TLS"))
+	default:
+		query.Set("tls", secretFile)
+	}
+	if c.JWKS != "" {
+		query.Set("jwks", c.JWKS)
+	}
+	if c.Proxies > 0 {
+		query.Set("proxies", strconv.Itoa(int(c.Proxies)))
+	}
+	name := "gateway/" + at.String()
+	if len(query) > 0 {
+		name += "?" + query.Encode()
+	}
+	if over := len(name) - maxListenerName; over > 0 {
+		errs = append(errs, field.Invalid(field.NewPath("secrets"), c.Secrets, fmt.Sprintf("together with jwks, must be %d bytes shorter", over)))
+	}
+	return name, errs
+}
+
+// keyServer returns the cluster that leads to the server in JWKS, if there is one.
+func (c GatewayConfig) keyServer() ([]tree, field.ErrorList) {
+	if c.JWKS == "" {
+		return nil, nil
+	}
+	wrong := field.ErrorList{field.Invalid(field.NewPath("jwks"), c.JWKS, "must be a URL with https and without a user, as in https://login.example.com/keys")}
+	at, err := url.Parse(c.JWKS)
+	if err != nil || at.Scheme != "https" || at.Hostname() == "" || at.User != nil {
+		return nil, wrong
+	}
+	address := net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), "443"))
+	if _, _, err := splitHostPort(address); err != nil {
+		return nil, wrong
+	}
+	if c.JWKSCA == "" {
+		return nil, field.ErrorList{field.Required(field.NewPath("jwks-ca"), "the PEM file that verifies the server in jwks")}
+	}
+	kind, san, sni := "LOGICAL_DNS", "DNS", at.Hostname()
+	if _, err := netip.ParseAddr(at.Hostname()); err == nil {
+		kind, san, sni = "STATIC", "IP_ADDRESS", ""
+	}
+	return []tree{{
+		"name": keysCluster, "type": kind, "dns_lookup_family": "ALL", "connect_timeout": "5s",
+		"load_assignment": tree{"cluster_name": keysCluster, "endpoints": []tree{{"lb_endpoints": []tree{{"endpoint": tree{"address": socket(address)}}}}}},
+		"transport_socket": tree{"name": "envoy.transport_sockets.tls", "typed_config": tree{
+			"@type": "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext", "sni": sni,
+			"common_tls_context": tree{
+				"tls_params": tree{"tls_maximum_protocol_version": "TLSv1_3"},
+				"validation_context": tree{
+					"trusted_ca":                    tree{"filename": c.JWKSCA},
+					"match_typed_subject_alt_names": []tree{{"san_type": san, "matcher": tree{"exact": at.Hostname()}}},
+				},
+			},
+		}},
+	}}, nil
+}

@@ -1,0 +1,114 @@
+-- Names the service of a request, and computes its shard as unitization/route does. The table `unitizations` precedes this text.
+-- Requests come from anywhere, so each pattern here takes linear time.
+
+local longest_key = 256
+
+local function unescape(text)
+  return (text:gsub("%+", " "):gsub("%%(%x%x)", function(hex) return string.char(tonumber(hex, 16)) end))
+end
+
+-- Each reader returns the key in one source or nil, and then what is wrong, if anything. A source that occurs twice is wrong, because the
+-- service might read the other one.
+local readers = {}
+local twice = "occurs more than once"
+
+function readers.header(_, headers, source)
+  if headers:getNumValues(source.name) > 1 then return nil, twice end
+  return headers:get(source.name)
+end
+
+function readers.cookie(_, headers, source)
+  local key
+  for i = 0, headers:getNumValues("cookie") - 1 do
+    for cookie in headers:getAtIndex("cookie", i):gmatch("[^;]+") do
+      local name, value = cookie:match("^%s*([^=%s]+)%s*=%s*(.*)")
+      if name == source.name then
+        if key then return nil, twice end
+        key = value:match('^"(.*)"$') or value
+      end
+    end
+  end
+  return key
+end
+
+function readers.query(_, headers, source)
+  local key
+  for parameter in (headers:get(":path"):match("%?(.*)") or ""):gmatch("[^&;]+") do
+    local name, value = parameter:match("^([^=]*)=?(.*)")
+    if unescape(name) == source.name then
+      if key then return nil, twice end
+      key = unescape(value)
+    end
+  end
+  return key
+end
+
+function readers.path(_, headers, source, unitization)
+  local path = headers:get(":path"):match("^[^?]*")
+  -- Servlet containers drop a semicolon and the rest of its segment, and some servers ignore case.
+  if path:find(";", 1, true) then return nil, "can't be read from a path with a semicolon" end
+  local segments = path:gmatch("[^/]+")
+  for _, wanted in ipairs(source.before) do
+    local segment = segments()
+    if not segment or wanted ~= "*" and unescape(segment):lower() ~= wanted then return nil end
+  end
+  local key = unescape((segments() or ""):gsub("%+", "%%2B"))
+  if key:find("^[%a_-]*$") and not unitization.overrides[key] then return nil end -- a word, as in /users/me
+  return key
+end
+
+function readers.claim(handle, headers, source)
+  local _, tokens = (headers:get("authorization") or ""):lower():gsub("bearer%s", "") -- Envoy has joined repeated headers
+  if tokens == 0 then return nil end
+  if tokens > 1 then return nil, twice end
+  local verified = handle:streamInfo():dynamicMetadata():get("envoy.filters.http.jwt_authn")
+  if not (verified and verified.claims) then
+    return nil, "is in a token that was not verified: the scheme must be written Bearer, and the gateway needs --jwks"
+  end
+  local key = verified.claims[source.name]
+  if key ~= nil and type(key) ~= "string" then return nil, "must be a string" end -- numbers above 2^53 are rounded
+  return key
+end
+
+local function key_of(handle, headers, unitization)
+  local key, from
+  for _, source in ipairs(unitization.sources) do
+    local found, wrong = readers[source.kind](handle, headers, source, unitization)
+    if wrong then return nil, source.title .. " " .. wrong end
+    if found and found ~= "" then
+      if key and found ~= key then return nil, from.title .. " and " .. source.title .. " have different keys" end
+      key, from = found, from or source
+    end
+  end
+  if not key then return nil, unitization.missing end
+  if #key > longest_key then return nil, from.title .. " has more than " .. longest_key .. " bytes" end
+  if key:find("%D") and not unitization.overrides[key] then return nil, from.title .. " must be a decimal id" end
+  return key
+end
+
+-- The last digits of a number are its remainder by a power of ten, so this is both LastDigits and Modulo.
+local function shard_of(key, unitization)
+  local shard = 0
+  for i = 1, #key - unitization.skip do
+    shard = (shard * 10 + key:byte(i) - 48) % unitization.shards
+  end
+  return unitization.overrides[key] or shard
+end
+
+function envoy_on_request(handle)
+  local headers = handle:headers()
+  local service, name = handle:streamInfo():routeName():match("^(%S+) ?(.*)")
+  if not service then return end
+  local unitization = unitizations[name]
+  if unitization then
+    local key, wrong = key_of(handle, headers, unitization)
+    if key then
+      headers:replace("x-pentad-shard", tostring(shard_of(key, unitization)))
+    elseif (headers:get("content-type") or ""):sub(1, 16) ~= "application/grpc" then
+      -- A gRPC call goes on without a shard, and the service's last route refuses it with a status of gRPC.
+      return handle:respond({[":status"] = "400", ["content-type"] = "application/json", ["x-pentad-reason"] = "BAD_SHARD"},
+        '{"error":{"message":"pentad: ' .. wrong .. '","reason":"BAD_SHARD","status":"FAILED_PRECONDITION"}}\n')
+    end
+  end
+  headers:replace("x-pentad-service", service) -- Envoy then chooses the route again
+end

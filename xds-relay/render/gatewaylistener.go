@@ -1,0 +1,204 @@
+package render
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
+	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
+	codecv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/upstream_codec/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+)
+
+// Names in a gateway's Listener to which its routes and its bootstrap refer.
+const (
+	filterFront  = "pentad.front"
+	filterTokens = "pentad.tokens"
+	tokenRule    = "token"
+	// publicSecret is the certificate that callers see. keysCluster leads to the server of the keys for tokens.
+	publicSecret, keysCluster = "public", "pentad-jwks"
+)
+
+//go:embed gatewayretry.lua
+var retryScript string
+
+// entrance is what the name of a gateway's Listener says: gateway/ADDRESS:PORT, and a query with what is set of the other fields.
+type entrance struct {
+	at netip.AddrPort
+	// tls is the gateway's file that refers to its public certificate. jwks is the URL of the keys that sign tokens.
+	tls, jwks string
+	// proxies is the number of trusted proxies in front of the gateway.
+	proxies uint64
+}
+
+func parseEntrance(name string) (e entrance, err error) {
+	rest, ok := strings.CutPrefix(name, "gateway/")
+	address, text, _ := strings.Cut(rest, "?")
+	if e.at, err = netip.ParseAddrPort(address); !ok || err != nil || e.at.Port() == 0 || e.at.Addr().Zone() != "" {
+		return e, errors.New("must begin with gateway/ADDRESS:PORT, as pentad bootstrap gateway writes it")
+	}
+	query, err := url.ParseQuery(text)
+	for key, values := range query {
+		switch {
+		case err != nil:
+		case len(values) != 1 || values[0] == "":
+			err = fmt.Errorf("%q must have one value", key)
+		case key == "tls":
+			e.tls = values[0]
+		case key == "jwks":
+			e.jwks = values[0]
+		case key == "proxies":
+			e.proxies, err = strconv.ParseUint(values[0], 10, 8)
+		default:
+			err = fmt.Errorf("this relay doesn't know %q: upgrade it, or write the bootstrap with its version", key)
+		}
+	}
+	return e, err
+}
+
+// gatewayListener renders the Listener of a gateway from its name. Its limits follow "Configuring Envoy as an edge proxy" in Envoy's
+// documentation.
+func gatewayListener(name string) (Resource, error) {
+	e, err := parseEntrance(name)
+	if err != nil {
+		return Resource{}, fmt.Errorf("listener %q: %w", name, err)
+	}
+	filters, filtersErr := e.filters()
+	unforge, unforgeErr := pack(withoutOurHeaders())
+	manager, managerErr := pack(&hcmv3.HttpConnectionManager{
+		StatPrefix:     "gateway",
+		HttpFilters:    filters,
+		RouteSpecifier: scopedBy(headerService),
+		EarlyHeaderMutationExtensions: []*corev3.TypedExtensionConfig{
+			{Name: "envoy.http.early_header_mutation.header_mutation", TypedConfig: unforge},
+		},
+		// With this, Envoy removes the x-envoy headers by which callers could choose retries and timeouts.
+		UseRemoteAddress:  wrapperspb.Bool(true),
+		XffNumTrustedHops: uint32(e.proxies),
+		// The gateway and the service must read the same path.
+		NormalizePath:                wrapperspb.Bool(true),
+		MergeSlashes:                 true,
+		PathWithEscapedSlashesAction: hcmv3.HttpConnectionManager_REJECT_REQUEST,
+		StripTrailingHostDot:         true,
+		RequestHeadersTimeout:        durationpb.New(30 * time.Second),
+		CommonHttpProtocolOptions: &corev3.HttpProtocolOptions{
+			// Some servers read x_pentad_shard as x-pentad-shard.
+			HeadersWithUnderscoresAction: corev3.HttpProtocolOptions_DROP_HEADER,
+			// Callers look up the gateway's name again only for a new connection.
+			MaxConnectionDuration:       durationpb.New(10 * time.Minute),
+			MaxConnectionDurationJitter: &typev3.Percent{Value: 25},
+		},
+		Http2ProtocolOptions: &corev3.Http2ProtocolOptions{
+			MaxConcurrentStreams: wrapperspb.UInt32(100), InitialStreamWindowSize: wrapperspb.UInt32(1 << 20),
+			InitialConnectionWindowSize: wrapperspb.UInt32(1 << 20),
+		},
+		UpgradeConfigs:   []*hcmv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
+		LocalReplyConfig: unknownHost(),
+	})
+	socket, socketErr := e.socket()
+	if err := errors.Join(filtersErr, unforgeErr, managerErr, socketErr); err != nil {
+		return Resource{}, err
+	}
+	return encode(TypeListener, name, &listenerv3.Listener{
+		Name: name,
+		Address: &corev3.Address{Address: &corev3.Address_SocketAddress{SocketAddress: &corev3.SocketAddress{
+			Address: e.at.Addr().String(), PortSpecifier: &corev3.SocketAddress_PortValue{PortValue: uint32(e.at.Port())},
+			Ipv4Compat: e.at.Addr() == netip.IPv6Unspecified(),
+		}}},
+		FilterChains: []*listenerv3.FilterChain{{
+			TransportSocket: socket, TransportSocketConnectTimeout: durationpb.New(30 * time.Second),
+			Filters: []*listenerv3.Filter{
+				{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: manager}},
+			},
+		}},
+	})
+}
+
+// withoutOurHeaders removes the headers of Pentad that a caller has set, before Envoy chooses any route. Each request begins at the front.
+func withoutOurHeaders() *earlyv3.HeaderMutation {
+	return &earlyv3.HeaderMutation{Mutations: []*mutationv3.HeaderMutation{
+		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
+			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
+		}}},
+		{Action: &mutationv3.HeaderMutation_Append{Append: &corev3.HeaderValueOption{
+			Header: &corev3.HeaderValue{Key: headerService, Value: frontName}, AppendAction: overwrite,
+		}}},
+	}}
+}
+
+func (e entrance) filters() (all []*hcmv3.HttpFilter, err error) {
+	named := func(name string, config proto.Message) *hcmv3.HttpFilter {
+		f, failed := filter(name, config)
+		err = errors.Join(err, failed)
+		return f
+	}
+	if e.jwks != "" {
+		all = append(all, named(filterTokens, e.tokens()))
+	}
+	all = append(all, named(filterFront, &luav3.Lua{}), named(filterFault, &faultv3.HTTPFault{}), named(filterRouter, &routerv3.Router{
+		SuppressEnvoyHeaders: true,
+		UpstreamHttpFilters: []*hcmv3.HttpFilter{
+			named("pentad.retry", &luav3.Lua{DefaultSourceCode: inline(retryScript)}),
+			named("envoy.filters.http.upstream_codec", &codecv3.UpstreamCodec{}),
+		},
+	}))
+	return all, err
+}
+
+// tokens verifies the signature and the lifetime of a bearer token, if the request has one. The claims go to metadata, which no caller
+// can set.
+func (e entrance) tokens() *jwtv3.JwtAuthentication {
+	return &jwtv3.JwtAuthentication{
+		Providers: map[string]*jwtv3.JwtProvider{tokenRule: {
+			FromHeaders: []*jwtv3.JwtHeader{{Name: "authorization", ValuePrefix: "Bearer "}},
+			Forward:     true, PayloadInMetadata: "claims", JwtCacheConfig: &jwtv3.JwtCacheConfig{JwtCacheSize: 10_000},
+			JwksSourceSpecifier: &jwtv3.JwtProvider_RemoteJwks{RemoteJwks: &jwtv3.RemoteJwks{
+				HttpUri: &corev3.HttpUri{
+					Uri: e.jwks, HttpUpstreamType: &corev3.HttpUri_Cluster{Cluster: keysCluster}, Timeout: durationpb.New(5 * time.Second),
+				},
+				// The keys are fetched in the background, and the last ones stay while their server is away.
+				AsyncFetch: &jwtv3.JwksAsyncFetch{}, CacheDuration: durationpb.New(time.Minute),
+			}},
+		}},
+		RequirementMap: map[string]*jwtv3.JwtRequirement{tokenRule: {RequiresType: &jwtv3.JwtRequirement_RequiresAny{
+			RequiresAny: &jwtv3.JwtRequirementOrList{Requirements: []*jwtv3.JwtRequirement{
+				{RequiresType: &jwtv3.JwtRequirement_ProviderName{ProviderName: tokenRule}},
+				{RequiresType: &jwtv3.JwtRequirement_AllowMissing{AllowMissing: &emptypb.Empty{}}},
+			}},
+		}}},
+	}
+}
+
+// socket returns the settings of TLS, or nil without it.
+func (e entrance) socket() (*corev3.TransportSocket, error) {
+	if e.tls == "" {
+		return nil, nil
+	}
+	context, err := pack(&tlsv3.DownstreamTlsContext{CommonTlsContext: &tlsv3.CommonTlsContext{
+		AlpnProtocols: []string{"h2", "http/1.1"},
+		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: publicSecret, SdsConfig: &corev3.ConfigSource{
+			ResourceApiVersion:    corev3.ApiVersion_V3,
+			ConfigSourceSpecifier: &corev3.ConfigSource_PathConfigSource{PathConfigSource: &corev3.PathConfigSource{Path: e.tls}},
+		}}},
+	}})
+	return &corev3.TransportSocket{Name: "envoy.transport_sockets.tls", ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: context}}, err
+}
