@@ -4,7 +4,9 @@ package dataplanes
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 
@@ -70,6 +72,12 @@ func TestCallsOfEveryDataPlaneGoOnWhileThePartsAroundItChangeAndDie(t *testing.T
 	}
 	e.settle("each relay was killed once", 0)
 
+	until(t, "the relay that was killed last has the present owners", func() error {
+		if first, last := e.renderedBy(1), e.renderedBy(2); first != last {
+			return fmt.Errorf("it has revision %d, and the other %d", last, first)
+		}
+		return nil
+	})
 	processes.Kill(processes.Names(dev.RoleServer)...)
 	for _, relay := range processes.Names(dev.RoleRelay) {
 		processes.Stop(relay) // a killed one would begin with endpoints that are up to five seconds old
@@ -105,4 +113,15 @@ func TestCallsOfEveryDataPlaneGoOnWhileThePartsAroundItChangeAndDie(t *testing.T
 	if !bytes.Contains(logs, []byte("Address already in use")) {
 		t.Error("no relay's log says why an Envoy rejected its listener")
 	}
+}
+
+// renderedBy returns the revision of the intent that a relay serves.
+func (e *estate) renderedBy(relay int) uint64 {
+	e.Helper()
+	response, err := http.Get("http://" + e.site.Admin(dev.RelayName(center, relay)) + "/status")
+	e.must(err)
+	defer response.Body.Close()
+	var status struct{ Rendered uint64 }
+	e.must(json.NewDecoder(response.Body).Decode(&status))
+	return status.Rendered
 }

@@ -224,6 +224,8 @@ func (e *estate) settle(during string, may int) {
 			}
 			return nil
 		})
+	}
+	for _, c := range e.callers {
 		count, failed, slow := c.take()
 		total, slowest = total+count, max(slowest, slow)
 		step.calls[c.name] = fmt.Sprintf("%d/%d", count-len(failed), count)
