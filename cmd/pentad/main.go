@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -60,7 +61,31 @@ report).`,
 		newBackupCommand(), newRestoreCommand(), newRecoverCommand(),
 		newBootstrapCommand(), newCertsCommand(), newStatusCommand(), newServicesCommand(), newServiceCommand(), newVersionCommand(),
 	)
+	refuseUnknownCommands(root)
 	return root
+}
+
+// refuseUnknownCommands makes each group of commands below parent fail for a name that it doesn't have. Cobra would print the help, and
+// report success.
+func refuseUnknownCommands(parent *cobra.Command) {
+	for _, group := range parent.Commands() {
+		refuseUnknownCommands(group)
+		if group.Runnable() {
+			continue
+		}
+		group.Args = cobra.ArbitraryArgs
+		group.FParseErrWhitelist.UnknownFlags = true // they belong to the command that was meant
+		group.RunE = func(_ *cobra.Command, args []string) error {
+			var names []string
+			for _, cmd := range group.Commands() {
+				names = append(names, cmd.Name())
+			}
+			if len(args) == 0 {
+				return process.Usagef("%s needs a command: use one of %s (see %s --help)", group.Name(), strings.Join(names, ", "), group.CommandPath())
+			}
+			return process.Usagef("%s has no command %q: use one of %s", group.Name(), args[0], strings.Join(names, ", "))
+		}
+	}
 }
 
 // exactArgs returns a usage error that lists the expected arguments if their number is wrong.
