@@ -13,6 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
+// maxSocketPath is the length of the longest path at which a sidecar listens.
+const maxSocketPath = 103
+
 // Config describes the data plane and the addresses of its relays.
 type Config struct {
 	// Node names this data plane. The name must be unique. It is only for logs and traces, and gives no rights.
@@ -95,6 +98,9 @@ func (c Config) server() (string, field.ErrorList) {
 		errs = append(errs, field.Forbidden(field.NewPath("certificates"), "must not be set together with sidecar, which has the certificate"))
 	}
 	if strings.HasPrefix(c.Sidecar, "/") {
+		if len(c.Sidecar) > maxSocketPath {
+			errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar, fmt.Sprintf("the path of a socket must have at most %d bytes", maxSocketPath)))
+		}
 		return (&url.URL{Scheme: "unix", Path: c.Sidecar}).String(), errs
 	}
 	at, err := netip.ParseAddrPort(c.Sidecar)
@@ -133,6 +139,8 @@ func serverURI(path *field.Path, relays []string, single bool) (string, field.Er
 		}
 		ip, err := netip.ParseAddr(name)
 		switch {
+		case err != nil && name != "" && strings.Trim(name, "0123456789.") == "":
+			errs = append(errs, field.Invalid(at, relay, "an IPv4 address must be four numbers from 0 to 255, without leading zeros"))
 		case err != nil && len(validation.IsDNS1123Subdomain(name)) > 0:
 			errs = append(errs, field.Invalid(at, relay,
 				fmt.Sprintf("%q must be an IP address or a DNS name in lower case", name)))
@@ -177,6 +185,9 @@ func addressURI(path *field.Path, relays []string, ips []netip.AddrPort) (string
 }
 
 func splitHostPort(s string) (string, uint16, error) {
+	if strings.Contains(s, ",") {
+		return "", 0, fmt.Errorf("must be one host:port: name each relay separately")
+	}
 	host, text, err := net.SplitHostPort(s)
 	if err != nil {
 		return "", 0, fmt.Errorf("must be host:port")
