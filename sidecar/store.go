@@ -86,7 +86,7 @@ func (s *store) open(name string) (*program, error) {
 	refusing := render.View{Class: render.ClassGRPC, Region: "none", Center: "none"} // the place doesn't matter for absent names
 	if name == envoy {
 		refusing.Class = render.ClassEnvoy
-		view.Listeners = func(n serve.Node) ([]string, error) { return render.Listeners(n.Metadata) }
+		view.Listeners = func(n serve.Node) ([]string, error) { return render.ClassEnvoy.Listeners(n.Metadata) }
 	}
 	view.Absent = func(typeURL, name string) ([]byte, bool) {
 		r, ok := render.Absent(typeURL, name, refusing)

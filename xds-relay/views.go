@@ -37,7 +37,7 @@ func classes(at process.Place) []class {
 		{
 			view:      render.View{Class: render.ClassEnvoy, Region: at.Region, Center: at.Center},
 			takes:     func(n serve.Node) bool { return n.Agent == "envoy" },
-			listeners: func(n serve.Node) ([]string, error) { return render.Listeners(n.Metadata) },
+			listeners: func(n serve.Node) ([]string, error) { return render.ClassEnvoy.Listeners(n.Metadata) },
 		},
 		{
 			view:  render.View{Class: render.ClassMOSN, Region: at.Region, Center: at.Center},
@@ -46,7 +46,7 @@ func classes(at process.Place) []class {
 		{
 			view:      render.View{Class: render.ClassGateway, Region: at.Region, Center: at.Center},
 			takes:     func(n serve.Node) bool { return n.Agent == "gateway" },
-			listeners: func(n serve.Node) ([]string, error) { return render.GatewayListeners(n.Metadata) },
+			listeners: func(n serve.Node) ([]string, error) { return render.ClassGateway.Listeners(n.Metadata) },
 		},
 	}
 }

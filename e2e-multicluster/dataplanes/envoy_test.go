@@ -21,7 +21,7 @@ import (
 
 // envoy is a running Envoy.
 type envoy struct {
-	t *testing.T
+	t testing.TB
 	// egress is where applications call services, and admin the admin page.
 	name, egress, admin string
 }
@@ -30,7 +30,7 @@ type envoy struct {
 var protocols = map[string]string{"delta": "DELTA_GRPC", "state of the world": "GRPC"}
 
 // startEnvoy runs Envoy with a bootstrap that Pentad wrote, and returns when its admin page answers. It runs until the test ends.
-func startEnvoy(t *testing.T, name, egress, admin, protocol string, config []byte) *envoy {
+func startEnvoy(t testing.TB, name, egress, admin, protocol string, config []byte) *envoy {
 	t.Helper()
 	folder := t.TempDir()
 	file, log := filepath.Join(folder, "envoy.json"), filepath.Join(folder, "envoy.log")
@@ -117,7 +117,7 @@ var hosts atomic.Uint32
 
 // freeAddresses returns addresses with different ports for one Envoy. No other process takes the ports before it does, because their host
 // is a loopback address for this Envoy only.
-func freeAddresses(t *testing.T, n int) []string {
+func freeAddresses(t testing.TB, n int) []string {
 	t.Helper()
 	anyPort := fmt.Sprintf("127.200.0.%d:0", hosts.Add(1))
 	var addresses []string

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 }
 
 // executable returns the file that an environment variable names.
-func executable(t *testing.T, variable string) string {
+func executable(t testing.TB, variable string) string {
 	t.Helper()
 	path := os.Getenv(variable)
 	if path == "" {
@@ -44,7 +44,7 @@ func executable(t *testing.T, variable string) string {
 }
 
 // until tries until it succeeds.
-func until(t *testing.T, what string, try func() error) {
+func until(t testing.TB, what string, try func() error) {
 	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(lookEach) {
 		err := try()

@@ -185,16 +185,16 @@ func serveGolden(t *testing.T, file string) string {
 	if _, err := log.Begin(1, whole); err != nil {
 		t.Fatal(err)
 	}
-	return serveResources(t, log)
+	return serveResources(t, render.ClassEnvoy, log)
 }
 
-func serveResources(t *testing.T, log *feed.Log) string {
+func serveResources(t testing.TB, class render.Class, log *feed.Log) string {
 	t.Helper()
-	view := render.View{Class: render.ClassEnvoy, Region: "hangzhou", Center: "hz-a"}
+	view := render.View{Class: class, Region: "hangzhou", Center: "hz-a"}
 	body := func(r render.Resource, ok bool) ([]byte, bool) { return r.Body, ok }
 	server, err := serve.New(serve.Config{View: serve.View{
 		Resources: log,
-		Listeners: func(n serve.Node) ([]string, error) { return render.Listeners(n.Metadata) },
+		Listeners: func(n serve.Node) ([]string, error) { return class.Listeners(n.Metadata) },
 		OnDemand:  func(kind, name string) ([]byte, bool) { return body(render.OnDemand(kind, name, view)) },
 		Absent:    func(kind, name string) ([]byte, bool) { return body(render.Absent(kind, name, view)) },
 	}, Drain: time.Millisecond})

@@ -26,7 +26,7 @@ func TestRelaysRenderTheListenerThatAGatewayNames(t *testing.T) {
 	if err != nil || json.Unmarshal(text, &file) != nil || !strings.Contains(string(secrets["public.json"]), "./a.key") {
 		t.Fatalf("got %v, %s, %s", err, text, secrets)
 	}
-	names, err := render.GatewayListeners(file.Node.Metadata)
+	names, err := render.ClassGateway.Listeners(file.Node.Metadata)
 	if err != nil || len(names) != 1 {
 		t.Fatalf("got %q, %v, want one listener", names, err)
 	}

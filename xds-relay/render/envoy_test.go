@@ -24,7 +24,7 @@ func TestAnEnvoyGetsTheListenersInItsMetadata(t *testing.T) {
 		{nodeMetadata([]any{"http/[::1]:1", "tcp/127.0.0.1:2/ledger.shop:postgres"}), []string{"http/[::1]:1", "tcp/127.0.0.1:2/ledger.shop:postgres"}},
 		{nodeMetadata([]any{}), []string{}},
 	} {
-		if got, err := Listeners(c.metadata); err != nil || !slices.Equal(got, c.want) {
+		if got, err := ClassEnvoy.Listeners(c.metadata); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%v: got %q, %v", c.metadata, got, err)
 		}
 	}
@@ -44,7 +44,7 @@ func TestBadListenersAreRefusedWithTheirPlaceAndValue(t *testing.T) {
 		{[]any{7}, "listeners[0]: Invalid value: 7"},
 		{slices.Repeat([]any{"http/127.0.0.1:1"}, maxListeners+1), "must have at most 256 items"},
 	} {
-		if got, err := Listeners(nodeMetadata(c.listeners)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if got, err := ClassEnvoy.Listeners(nodeMetadata(c.listeners)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: got %q, %v, want an error with %q", c.listeners, got, err, c.want)
 		}
 	}

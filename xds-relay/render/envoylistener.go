@@ -33,21 +33,7 @@ const defaultListener = listenHTTP + "/127.0.0.1:15001"
 
 // Listeners returns the names of the Listeners that an Envoy lists in the metadata of its node, under pentad.dev and listeners. Its
 // addresses and TCP ports belong to its machine, so the relay can't know them.
-func Listeners(metadata map[string]any) ([]string, error) { return ClassEnvoy.ownListeners(metadata) }
-
-// GatewayListeners is like Listeners, for a gateway.
-func GatewayListeners(metadata map[string]any) ([]string, error) {
-	return ClassGateway.ownListeners(metadata)
-}
-
-func (c Class) ownListener(name string) (Resource, error) {
-	if c == ClassGateway {
-		return gatewayListener(name)
-	}
-	return EgressListener(name)
-}
-
-func (c Class) ownListeners(metadata map[string]any) ([]string, error) {
+func (c Class) Listeners(metadata map[string]any) ([]string, error) {
 	ours, _ := metadata[sinceKey].(map[string]any)
 	list, ok := ours["listeners"]
 	if !ok && c == ClassEnvoy {
@@ -69,6 +55,13 @@ func (c Class) ownListeners(metadata map[string]any) ([]string, error) {
 		}
 	}
 	return names, nil
+}
+
+func (c Class) ownListener(name string) (Resource, error) {
+	if c == ClassGateway {
+		return gatewayListener(name)
+	}
+	return EgressListener(name)
 }
 
 // EgressListener renders a Listener of an Envoy from its name. Applications use no TLS to reach it, so it must be on loopback.

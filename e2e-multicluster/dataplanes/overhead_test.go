@@ -1,0 +1,128 @@
+//go:build linux && e2e
+
+package dataplanes
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/xds-relay/bootstrap"
+	"pentad.dev/pentad/xds-relay/render"
+)
+
+// BenchmarkOverhead compares requests through Pentad's listener with requests through one plain route of the same Envoy, in turns. The
+// service has eight units and the most overrides that are allowed. It answers at once, and there is no TLS.
+func BenchmarkOverhead(b *testing.B) {
+	backend := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer backend.Close()
+	for _, class := range []render.Class{render.ClassEnvoy, render.ClassGateway} {
+		b.Run(class.String(), func(b *testing.B) {
+			free := freeAddresses(b, 3)
+			relay := serveResources(b, class, eightUnits(b, class, netip.MustParseAddrPort(backend.Listener.Addr().String())))
+			own := bootstrap.Config{Node: "test", Region: "hangzhou", Center: center, Relays: []string{relay}, SingleRelay: true}
+			config, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{Config: own, Listen: free[0], Admin: free[1]})
+			call := request{host: "orders", status: http.StatusOK, headers: map[string]string{render.HeaderShard: "79"}}
+			if class == render.ClassGateway {
+				config, _, err = bootstrap.Gateway(bootstrap.GatewayConfig{Config: own, Listen: free[0], Admin: free[1], Plaintext: true})
+				call.headers = map[string]string{"x-user-id": "2088000000000079"}
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+			startEnvoy(b, "Envoy", free[0], free[1], "delta", withPlainRoute(b, config, free[2], "orders:http/rz7."+center))
+			compareLatency(b, call, free[0], free[2])
+		})
+	}
+}
+
+// compareLatency reports how many times longer a request takes at one address than at the plain one.
+func compareLatency(b *testing.B, call request, ours, plain string) {
+	until(b, "both listeners answer", func() error { return errors.Join(call.check(ours), call.check(plain)) })
+	var took [2][]float64
+	for b.Loop() {
+		for i, address := range []string{ours, plain} {
+			begun := time.Now()
+			if err := call.check(address); err != nil {
+				b.Fatal(err)
+			}
+			took[i] = append(took[i], time.Since(begun).Seconds())
+		}
+	}
+	slices.Sort(took[0])
+	slices.Sort(took[1])
+	for _, percent := range []int{50, 99} {
+		i := len(took[0]) * percent / 100
+		b.ReportMetric(took[0][i]/took[1][i], fmt.Sprintf("p%d/plain", percent))
+		b.ReportMetric(took[1][i]*1e6, fmt.Sprintf("plain-p%d-µs", percent))
+	}
+}
+
+// withPlainRoute adds a listener with one route, and no filter but the router, to a bootstrap.
+func withPlainRoute(b *testing.B, config []byte, address, cluster string) []byte {
+	var file map[string]map[string]any
+	if err := json.Unmarshal(config, &file); err != nil {
+		b.Fatal(err)
+	}
+	at := netip.MustParseAddrPort(address)
+	file["static_resources"]["listeners"] = json.RawMessage(fmt.Sprintf(`[{
+		"address": {"socket_address": {"address": %q, "port_value": %d}},
+		"filter_chains": [{"filters": [{"name": "plain", "typed_config": {
+			"@type": "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager",
+			"stat_prefix": "plain",
+			"http_filters": [{"name": "router", "typed_config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.router.v3.Router"}}],
+			"route_config": {"validate_clusters": false, "virtual_hosts": [
+				{"name": "all", "domains": ["*"], "routes": [{"match": {"prefix": ""}, "route": {"cluster": %q}}]}]}}}]}]}]`, at.Addr(), at.Port(), cluster))
+	config, err := json.Marshal(file)
+	if err != nil {
+		b.Fatal(err)
+	}
+	return config
+}
+
+// eightUnits renders the service orders, whose units all have the same endpoint.
+func eightUnits(b *testing.B, class render.Class, at netip.AddrPort) *feed.Log {
+	slice, sliceErr := catalog.NewSlice(&modelpb.EndpointSlice{
+		Service: "orders", PortNames: []string{"http"}, Endpoints: []*modelpb.Endpoint{{Address: at.Addr().String(), Ports: []uint32{uint32(at.Port())}}},
+	})
+	public := &v1alpha1.GatewayRoutes{Hosts: []string{"orders"}, Port: "http"}
+	orders := &catalog.Service{
+		Name: "orders", Ports: []*modelpb.Port{{Name: "http", Number: 80, Protocol: modelpb.Protocol_PROTOCOL_HTTP}},
+		Clusters: []catalog.ClusterEndpoints{{Cluster: center, Center: center, Region: "hangzhou", Slices: []*catalog.Slice{slice}}},
+		Policy:   &v1alpha1.ServicePolicySpec{Gateway: public}, Units: &catalog.Units{Shards: 80},
+	}
+	for i := range 8 {
+		cell := &catalog.Cell{Name: fmt.Sprintf("rz%d.%s", i, center), Center: center, Region: "hangzhou", Clusters: orders.Clusters}
+		orders.Units.Cells = append(orders.Units.Cells, cell)
+		orders.Units.Ranges = append(orders.Units.Ranges, catalog.Range{From: 10 * i, To: 10*i + 9, Cells: []string{cell.Name}})
+	}
+	users := &v1alpha1.UnitizationSpec{Shards: 80, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyModulo}}
+	for i := range v1alpha1.MaxOverrides {
+		users.Overrides = append(users.Overrides, v1alpha1.KeyOverride{Key: fmt.Sprint(i)})
+	}
+	resources, err := render.Service(orders, render.View{Class: class, Region: "hangzhou", Center: center})
+	front, frontErr := render.Front([]catalog.Public{{Service: "orders", Gateway: public, Unitization: "users", Spec: users}})
+	if class == render.ClassGateway {
+		resources = append(resources, front...)
+	}
+	var whole []feed.Change
+	for _, r := range resources {
+		whole = append(whole, feed.Change{Kind: r.Type, Key: r.Name, Value: r.Body})
+	}
+	log := feed.NewLog("resources", feed.Filter{}, feed.Options{})
+	_, logErr := log.Begin(1, whole)
+	if err := errors.Join(sliceErr, err, frontErr, logErr); err != nil {
+		b.Fatal(err)
+	}
+	return log
+}
