@@ -25,9 +25,6 @@ const (
 	keepUnused, checkUnused = 7 * 24 * time.Hour, time.Hour
 )
 
-// envoy is the name by which Envoy introduces itself.
-const envoy = "envoy"
-
 // store keeps what the workload's data planes have accepted, on disk and in memory. It has one feed for each kind of program, because
 // relays choose the resources by it.
 type store struct {
@@ -84,9 +81,11 @@ func (s *store) open(name string) (*program, error) {
 	}
 	view := serve.View{Class: name, Resources: log, Since: render.Since, Clusters: render.Clusters}
 	refusing := render.View{Class: render.ClassGRPC, Region: "none", Center: "none"} // the place doesn't matter for absent names
-	if name == envoy {
-		refusing.Class = render.ClassEnvoy
-		view.Listeners = func(n serve.Node) ([]string, error) { return render.ClassEnvoy.Listeners(n.Metadata) }
+	for _, class := range []render.Class{render.ClassEnvoy, render.ClassGateway} {
+		if name == class.String() {
+			refusing.Class = class
+			view.Listeners = func(n serve.Node) ([]string, error) { return class.Listeners(n.Metadata) }
+		}
 	}
 	view.Absent = func(typeURL, name string) ([]byte, bool) {
 		r, ok := render.Absent(typeURL, name, refusing)

@@ -55,14 +55,14 @@ func TestWhatAStreamRequestsWithoutNamesStays(t *testing.T) {
 	suite.SingleThreaded(t)
 	for _, typeURL := range []string{serve.ListenerType, serve.ClusterType, serve.ScopeType} {
 		s := newStore(t)
-		s.follow(envoy).see(func(r *record) *answer {
+		s.follow("envoy").see(func(r *record) *answer {
 			r.requestDelta(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL})
 			return &answer{typeURL: typeURL, changes: []feed.Change{{Kind: typeURL, Key: "orders", Value: []byte("x")}}}
 		})
 		now := time.Now()
 		s.removeUnused(now)
 		s.removeUnused(now.Add(keepUnused))
-		if s.count()[envoy] != 1 {
+		if s.count()["envoy"] != 1 {
 			t.Errorf("%s: a resource in use was removed", typeURL)
 		}
 	}
