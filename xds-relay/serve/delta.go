@@ -166,27 +166,30 @@ const (
 // name that does not exist is listed as removed. So the client no longer waits for it, which substitute content would not achieve
 // (rule 8).
 func (r *response) delta() mem.BufferSlice {
-	out := make(mem.BufferSlice, 0, 3*len(r.resources)+2)
-	edge := appendString(nil, fieldVersion, r.version)
-	var removed []byte
+	out := make(mem.BufferSlice, 1, 3*len(r.resources)+2)
+	head, tail := r.edges()
 	for _, res := range r.resources {
 		if res.missing {
-			removed = protowire.AppendString(protowire.AppendTag(removed, fieldRemoved, protowire.BytesType), res.name)
-			continue
+			tail = protowire.AppendString(protowire.AppendTag(tail, fieldRemoved, protowire.BytesType), res.name)
+		} else {
+			out = append(out, res.deltaFrame()...)
 		}
-		body := res.body()
-		inner := appendString(nil, fieldResourceVersion, res.version())
-		inner = protowire.AppendVarint(protowire.AppendTag(inner, fieldResourceBody, protowire.BytesType), uint64(len(body)))
-		name := appendString(nil, fieldResourceName, res.name)
-		edge = protowire.AppendVarint(protowire.AppendTag(edge, fieldResources, protowire.BytesType),
-			uint64(len(inner)+len(body)+len(name)))
-		out = append(out, mem.SliceBuffer(append(edge, inner...)), mem.SliceBuffer(body))
-		edge = name
 	}
-	edge = appendString(edge, fieldTypeURL, r.kind.url)
-	edge = append(appendString(edge, fieldNonce, r.nonce), removed...)
-	if r.controlPlane != "" {
-		edge = appendBytes(edge, fieldDeltaPlane, appendString(nil, 1, r.controlPlane))
+	out[0] = mem.SliceBuffer(head)
+	return append(out, mem.SliceBuffer(r.appendControlPlane(tail, fieldDeltaPlane)))
+}
+
+// deltaFrame returns the resource as a field of a DeltaDiscoveryResponse. It is encoded when the first stream needs it.
+func (r *resource) deltaFrame() mem.BufferSlice {
+	if frame := r.wrapped.Load(); frame != nil {
+		return *frame
 	}
-	return append(out, mem.SliceBuffer(edge))
+	body := r.body()
+	inner := appendString(nil, fieldResourceVersion, r.version())
+	inner = protowire.AppendVarint(protowire.AppendTag(inner, fieldResourceBody, protowire.BytesType), uint64(len(body)))
+	name := appendString(nil, fieldResourceName, r.name)
+	head := protowire.AppendVarint(protowire.AppendTag(nil, fieldResources, protowire.BytesType), uint64(len(inner)+len(body)+len(name)))
+	frame := mem.BufferSlice{mem.SliceBuffer(append(head, inner...)), mem.SliceBuffer(body), mem.SliceBuffer(name)}
+	r.wrapped.Store(&frame)
+	return frame
 }

@@ -177,7 +177,7 @@ func (s *core) deadline(now time.Time) (again time.Time, err error) {
 			again = t
 		}
 	}
-	settled := true
+	settled := s.behind // otherwise there is nothing to find out
 	for _, sub := range s.order {
 		settled = settled && s.acknowledged(sub.kind.url) == s.table.at
 		if !sub.waiting.IsZero() && !s.behind {

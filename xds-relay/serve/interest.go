@@ -157,19 +157,19 @@ type inbox struct {
 	receiver
 	// signal wakes the stream without blocking.
 	signal func()
-	marks  map[string]*mark
-	full   bool // some changes are marked
+	marks  []mark
 }
 
-// mark contains the changes in one type. It is empty after it was drained.
+// mark contains the changes in one type. Mostly one name has changed, which needs no map.
 type mark struct {
-	names map[string]struct{}
+	url, first string
+	others     map[string]struct{}
 	// since is the time of the oldest change.
 	since time.Time
 }
 
 func newInbox() *inbox {
-	return &inbox{signal: func() {}, marks: make(map[string]*mark)}
+	return &inbox{signal: func() {}}
 }
 
 // mark records a change, unless the stream has an exception for the name. If the inbox was empty, it is appended to woken.
@@ -177,18 +177,17 @@ func (ib *inbox) mark(url, name string, now time.Time, woken []*inbox) []*inbox 
 	if len(ib.exceptions) > 0 && ib.exceptions[resourceID{url, name}] != nil {
 		return woken
 	}
-	if !ib.full {
-		ib.full = true
+	if len(ib.marks) == 0 {
 		woken = append(woken, ib)
 	}
-	m := ib.marks[url]
-	if m == nil {
-		m = &mark{names: make(map[string]struct{}, 1)}
-		ib.marks[url] = m
+	i := slices.IndexFunc(ib.marks, func(m mark) bool { return m.url == url })
+	if i < 0 {
+		ib.marks = append(ib.marks, mark{url: url, first: name, since: now})
+	} else if m := &ib.marks[i]; name != m.first {
+		if m.others == nil {
+			m.others = make(map[string]struct{})
+		}
+		m.others[name] = struct{}{}
 	}
-	if len(m.names) == 0 {
-		m.since = now
-	}
-	m.names[name] = struct{}{}
 	return woken
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"math/bits"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/grpc/mem"
@@ -28,6 +29,8 @@ type resource struct {
 	// frame is the resource as a field of a DiscoveryResponse. It is empty if there is no content.
 	frame mem.BufferSlice
 	size  int
+	// wrapped caches the result of deltaFrame.
+	wrapped atomic.Pointer[mem.BufferSlice]
 	// hash is the hash of the content. weight is its contribution to the version of a set that contains it.
 	hash, weight uint64
 	// since is the highest epoch of the ownership map in the content, or 0 if it has none.

@@ -27,33 +27,30 @@ func (s *core) respond(now time.Time) (out []*response, again time.Time, err err
 
 // drain takes the changes out of the inbox.
 func (s *core) drain() {
-	if !s.inbox.full {
-		return
-	}
-	s.inbox.full = false
-	for url, m := range s.inbox.marks {
-		if len(m.names) == 0 {
-			continue
-		}
-		sub := s.types[url]
-		marked := false
-		for name := range m.names {
-			switch {
-			case sub == nil, !sub.wildcard && !sub.set.has(name):
-				continue
-			case sub.kind.whole:
-				sub.touch(name)
-			default:
-				if _, ok := sub.due[name]; !ok {
-					sub.due[name] = false
-				}
+	for _, m := range s.inbox.marks {
+		if sub := s.types[m.url]; sub != nil {
+			sub.schedule(m.first, m.since)
+			for name := range m.others {
+				sub.schedule(name, m.since)
 			}
-			marked = true
 		}
-		if marked && sub.since.IsZero() {
-			sub.since = m.since
-		}
-		clear(m.names)
+	}
+	clear(s.inbox.marks)
+	s.inbox.marks = s.inbox.marks[:0]
+}
+
+// schedule makes a changed name due, if the stream still requests it.
+func (sub *subscription) schedule(name string, since time.Time) {
+	switch {
+	case !sub.wildcard && !sub.set.has(name):
+		return
+	case sub.kind.whole:
+		sub.touch(name)
+	case !sub.due[name]:
+		sub.due[name] = false
+	}
+	if sub.since.IsZero() {
+		sub.since = since
 	}
 }
 

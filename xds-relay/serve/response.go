@@ -28,31 +28,31 @@ func (r *response) buffers() mem.BufferSlice {
 	if r.kind.incremental {
 		return r.delta()
 	}
-	n := 2
-	for _, res := range r.resources {
-		n += len(res.frame)
-	}
-	out := make(mem.BufferSlice, 0, n)
-	edge := make([]byte, 0, 64+len(r.version)+len(r.nonce)+len(r.kind.url)+len(r.controlPlane))
-	edge = appendString(edge, fieldVersion, r.version)
-	head := len(edge)
-	edge = appendString(edge, fieldTypeURL, r.kind.url)
-	edge = appendString(edge, fieldNonce, r.nonce)
-	if r.controlPlane != "" {
-		edge = appendBytes(edge, fieldControlPlane, appendString(nil, 1, r.controlPlane))
-	}
-	for _, res := range r.resources {
-		if res.missing && res.body() == nil {
-			edge = appendBytes(edge, fieldErrors, resourceError(r.kind, res.name))
-		}
-	}
-	if head > 0 {
-		out = append(out, mem.SliceBuffer(edge[:head:head]))
-	}
+	out := make(mem.BufferSlice, 1, 2*len(r.resources)+2)
+	head, tail := r.edges()
+	tail = r.appendControlPlane(tail, fieldControlPlane)
 	for _, res := range r.resources {
 		out = append(out, res.frame...)
+		if res.missing && res.body() == nil {
+			tail = appendBytes(tail, fieldErrors, resourceError(r.kind, res.name))
+		}
 	}
-	return append(out, mem.SliceBuffer(edge[head:]))
+	out[0] = mem.SliceBuffer(head)
+	return append(out, mem.SliceBuffer(tail))
+}
+
+// edges encodes the fields before and after the resources that both variants have, with room for the control plane.
+func (r *response) edges() (head, tail []byte) {
+	b := make([]byte, 0, 12+len(r.version)+len(r.kind.url)+len(r.nonce)+len(r.controlPlane))
+	b = appendString(b, fieldVersion, r.version)
+	return b, appendString(appendString(b[len(b):], fieldTypeURL, r.kind.url), fieldNonce, r.nonce)
+}
+
+func (r *response) appendControlPlane(b []byte, field protowire.Number) []byte {
+	if r.controlPlane == "" {
+		return b
+	}
+	return appendBytes(b, field, appendString(make([]byte, 0, 64), 1, r.controlPlane))
 }
 
 // resourceError encodes envoy.service.discovery.v3.ResourceError{resource_name{name}, error_detail{NOT_FOUND, message}} (gRFC A88).

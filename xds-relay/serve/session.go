@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unique"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	rpcstatus "google.golang.org/genproto/googleapis/rpc/status"
@@ -185,6 +186,7 @@ func (s *core) subscription(url string) (sub *subscription, first bool, err erro
 	if sub = s.types[url]; sub != nil {
 		return sub, false, nil
 	}
+	url = unique.Make(url).Value() // streams share the text, so it stays in the processor's cache
 	sub = &subscription{kind: kindOf(url), due: make(map[string]bool)}
 	if sub.kind.label == "" {
 		return nil, false, status.Errorf(codes.InvalidArgument, "type_url: %.200q is not a type that relays serve: they serve the "+
