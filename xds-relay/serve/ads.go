@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // stream moves the messages of one stream between gRPC and the state machine.
@@ -24,6 +25,7 @@ type stream struct {
 	server *Server
 	grpc   grpc.ServerStream
 	sender *sender
+	budget *budget
 	// claims counts the reasons to flush that no finished flush has covered.
 	claims atomic.Int64
 	// ended receives the status of the stream.
@@ -68,8 +70,9 @@ func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, rec
 	if p, ok := peer.FromContext(grpcStream.Context()); ok {
 		st.connection = connection{identityOf(p.AuthInfo), p.Addr.String()}
 	}
+	st.budget = s.budgets.of(st.identity)
 	if err := s.admit(st); err != nil {
-		return err
+		return s.noteLimit(st, err)
 	}
 	go func() {
 		err := receive(st, recv, open)
@@ -77,7 +80,7 @@ func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, rec
 			err = nil
 		}
 		s.dismiss(st)
-		st.end(err)
+		st.end(s.noteLimit(st, err))
 	}()
 	// Only the return of this handler interrupts a call that sends or receives. So it makes no such call itself.
 	return <-st.ended
@@ -93,6 +96,9 @@ func (st *stream) end(err error) {
 
 // receive processes requests until the stream ends.
 func receive[Q request, S session[Q]](st *stream, recv func() (Q, error), open func(Config, *table) S) error {
+	if err := st.pause(0); err != nil { // a new stream is no way around the budget
+		return err
+	}
 	req, err := recv()
 	if err != nil {
 		return err
@@ -114,16 +120,23 @@ func receive[Q request, S session[Q]](st *stream, recv func() (Q, error), open f
 		}
 		// The sender answers, so that requests which arrive together get their responses in the best order.
 		st.wake()
-		// While the client's identity has used up its budget, no requests are read. Responses are still sent.
-		if pause := own.shared().budget.pause(units, time.Now()); pause > 0 {
-			select {
-			case <-time.After(pause):
-			case <-st.grpc.Context().Done():
-				return st.grpc.Context().Err()
-			}
+		if err := st.pause(units); err != nil {
+			return err
 		}
 	}
 	return err
+}
+
+// pause takes units from the identity's budget, and waits while that is used up. Responses are still sent.
+func (st *stream) pause(units int) error {
+	if pause := st.budget.pause(units, time.Now()); pause > 0 {
+		select {
+		case <-time.After(pause):
+		case <-st.grpc.Context().Done():
+			return st.grpc.Context().Err()
+		}
+	}
+	return nil
 }
 
 // begin opens the session for the node of a stream's first request.
@@ -139,7 +152,7 @@ func begin[S interface{ shared() *core }](st *stream, first *corev3.Node, open f
 		return own, err
 	}
 	core.inbox.receiver = receiver{number: st.id, node: first.GetId(), identity: st.identity}
-	core.inbox.signal, core.budget = st.wake, s.budgets.of(st.identity)
+	core.inbox.signal, core.budget = st.wake, st.budget
 	s.addSupplement(core, v)
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -176,5 +189,8 @@ func take[Q request](st *stream, own session[Q], req Q) (units int, _ error) {
 		st.server.refused(st, nack)
 	}
 	units, st.core.units = st.core.units, 0
+	if units > 0 && err == nil {
+		err = st.core.checkBacklog(proto.Size(req))
+	}
 	return units, err
 }

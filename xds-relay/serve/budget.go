@@ -2,6 +2,7 @@ package serve
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -11,8 +12,8 @@ import (
 
 // All streams with the same identity share a budget, so that a faulty workload can't take the memory and the processor time that others
 // need. Names cost memory, above all those that don't exist: the relay creates and keeps an answer for each. Requests cost processor
-// time. Those that answer a response are free, because the relay determines how many there are. But a set of names that no other stream
-// requests costs time in any request, for all of its names.
+// time. Those that answer a response are free, because the relay determines how many there are. But a request that changes names always
+// costs time, for all names of the set, and more if no other stream requests the same.
 
 // nameCost is the memory that a requested name takes, in bytes, without its text. If the name doesn't exist, its answer takes absentCost
 // more, and the size of the content.
@@ -24,14 +25,20 @@ const (
 	requestRate, requestBurst = 2000, 20_000
 	// unitNames is how many names in a request or a new set cost one unit more.
 	unitNames = 200
+	// unitBytes is the size of a requested response that costs one unit. The first response of each type is free.
+	unitBytes = 64 << 10
+	// identityStreams limits the streams of an identity.
+	identityStreams = 10_000
 )
 
 // budgets contains the budget of each identity that ever opened a stream. Only a certificate gives an identity, so there are few.
 type budgets struct {
 	// bytes limits the memory for the names of an identity.
-	bytes int
-	rate  rate.Limit
-	burst int
+	bytes   int
+	rate    rate.Limit
+	burst   int
+	streams int
+	backlog int64
 
 	mu  sync.Mutex
 	all map[string]*budget
@@ -42,7 +49,7 @@ func (b *budgets) of(identity string) *budget {
 	defer b.mu.Unlock()
 	own := b.all[identity]
 	if own == nil {
-		own = &budget{limit: b.bytes, requests: rate.NewLimiter(b.rate, b.burst), sets: make(map[*interest]int)}
+		own = &budget{limit: b.bytes, maxBacklog: b.backlog, requests: rate.NewLimiter(b.rate, b.burst), sets: make(map[*interest]int)}
 		if b.all == nil {
 			b.all = make(map[string]*budget)
 		}
@@ -55,6 +62,11 @@ func (b *budgets) of(identity string) *budget {
 type budget struct {
 	limit    int
 	requests *rate.Limiter
+	// streams is guarded by the server's lock.
+	streams int
+	// backlog is the sum of what the streams have charged (backlog.go).
+	backlog    atomic.Int64
+	maxBacklog int64
 
 	mu    sync.Mutex
 	bytes int
@@ -115,8 +127,5 @@ func (b *budget) charge(old, now *interest) error {
 
 // pause returns how long a stream must wait before its next request is read.
 func (b *budget) pause(units int, now time.Time) time.Duration {
-	if units == 0 {
-		return 0
-	}
 	return b.requests.ReserveN(now, min(units, b.requests.Burst())).DelayFrom(now)
 }

@@ -79,6 +79,7 @@ func TestANewSetOfNamesCostsUnits(t *testing.T) {
 		{"an acknowledgement", costs(first, nil, nil, "1"), 0},
 		{"one other name", costs(first, []string{"x"}, names[:1], ""), 1 + 11},
 		{"one other name in an acknowledgement", costs(first, []string{"y"}, []string{"x"}, "2"), 11},
+		{"the same name again in an acknowledgement", costs(first, []string{"y"}, nil, "3"), 11},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s costs %d units, want %d", c.what, c.got, c.want)

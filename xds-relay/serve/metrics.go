@@ -10,6 +10,7 @@ import (
 // metrics are the server's metrics. Their type labels come from a closed list.
 type metrics struct {
 	streams   prometheus.Gauge
+	limited   prometheus.Counter
 	pushes    *prometheus.CounterVec
 	bytes     *prometheus.CounterVec
 	nacks     *prometheus.CounterVec
@@ -27,6 +28,9 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "pentad", Subsystem: "xds", Name: "streams", Help: "Open xDS streams.",
 		}),
+		limited: prometheus.NewCounter(prometheus.CounterOpts{
+			Namespace: "pentad", Subsystem: "xds", Name: "limited_total", Help: "Streams closed because they exceeded a limit.",
+		}),
 		pushes:    counter("responses_total", "Responses sent."),
 		bytes:     counter("response_bytes_total", "Bytes of responses sent."),
 		nacks:     counter("nacks_total", "Responses refused by clients."),
@@ -43,7 +47,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		return m, nil
 	}
 	return m, errors.Join(r.Register(m.streams), r.Register(m.pushes), r.Register(m.bytes), r.Register(m.nacks),
-		r.Register(m.oversized), r.Register(m.missed), r.Register(m.delay))
+		r.Register(m.oversized), r.Register(m.missed), r.Register(m.delay), r.Register(m.limited))
 }
 
 func (m *metrics) pushed(r *response) {

@@ -14,6 +14,9 @@ import (
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(Codec()),
+		// gRPC stores a window of requests for each stream that waits for its budget. This is the smallest. It doesn't slow down a larger
+		// message, for which gRPC widens the window when it is read.
+		grpc.StaticStreamWindowSize(64 << 10), grpc.StaticConnWindowSize(16 << 20),
 		// Half of Envoy's interval, so that a delayed ping followed by a punctual one is not treated as an attack.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 2500 * time.Millisecond, PermitWithoutStream: true,

@@ -17,8 +17,12 @@ func (s *core) respond(now time.Time) (out []*response, again time.Time, err err
 		s.table.mu.RLock()
 	}
 	for _, sub := range s.order {
+		askedAgain := sub.answer && sub.shown
 		for r := s.next(sub, now); r != nil; r = s.next(sub, now) {
 			out = append(out, r)
+			if askedAgain {
+				s.units += r.size() / unitBytes
+			}
 		}
 	}
 	again, err = s.deadline(now)
@@ -234,7 +238,7 @@ func (s *core) emit(sub *subscription, list []*resource, now time.Time) *respons
 		kind: sub.kind, version: s.version(sub), nonce: strconv.FormatUint(s.nonce, 10),
 		controlPlane: s.cfg.Name, resources: list,
 	}
-	f := flight{nonce: r.nonce, version: r.version, resources: list, at: now}
+	f := flight{nonce: r.nonce, version: r.version, resources: list, at: now, cost: flightCost(list)}
 	if !sub.full && len(sub.due) == 0 {
 		f.covers = s.table.at
 		r.since, sub.since = sub.since, time.Time{}

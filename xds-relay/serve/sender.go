@@ -89,6 +89,7 @@ func (st *stream) due() (out []*response, mayBlock bool, err error) {
 		st.server.tookBack(st, m)
 	}
 	st.core.oversized, st.core.missed = nil, nil
+	st.core.chargeBacklog()
 	st.wakeAt(again)
 	unanswered := 0
 	for _, sub := range st.core.order {

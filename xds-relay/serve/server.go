@@ -12,6 +12,8 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // Server serves the resources of its view to each stream.
@@ -48,7 +50,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, metrics: m, complaints: rate.NewLimiter(5, 20), streams: make(map[*stream]struct{})}
 	s.senders = make(map[connection]*sender)
-	s.budgets = budgets{bytes: cfg.IdentityBytes, rate: requestRate, burst: requestBurst}
+	s.budgets = budgets{bytes: cfg.IdentityBytes, rate: requestRate, burst: requestBurst, streams: identityStreams, backlog: identityBacklog}
 	s.views = views{usual: newView(cfg.View, cfg.faults), chosen: map[*View]*view{}, stop: make(chan struct{})}
 	return s, nil
 }
@@ -95,13 +97,18 @@ func (s *Server) drain() {
 	s.running.Wait()
 }
 
-// admit adds a stream, unless the server is closing.
+// admit adds a stream, unless the server is closing or its identity has too many.
 func (s *Server) admit(st *stream) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		return errStopping
 	}
+	if st.budget.streams >= s.budgets.streams {
+		return status.Errorf(codes.ResourceExhausted, "this identity has %d streams at this relay, and may have no more: "+
+			"close unused streams, use ADS, or add relays", st.budget.streams)
+	}
+	st.budget.streams++
 	if st.sender = s.senders[st.connection]; st.sender == nil {
 		st.sender = &sender{running: &s.running}
 		s.senders[st.connection] = st.sender
@@ -125,6 +132,7 @@ func (s *Server) dismiss(st *stream) {
 	st.mu.Unlock()
 	s.mu.Lock()
 	delete(s.streams, st)
+	st.budget.streams--
 	if st.sender.attach(-1) == 0 {
 		delete(s.senders, st.connection)
 	}

@@ -45,8 +45,9 @@ type core struct {
 	table *table
 	inbox *inbox
 	// budget is shared by all streams of the client's identity. units is the cost of the requests since the last check.
-	budget *budget
-	units  int
+	budget  *budget
+	units   int
+	backlog backlog
 	// incremental says that responses contain only changes, for every type, and the names of removed resources.
 	incremental bool
 	// mosn says that the client is a MOSN (see mosn.go).
@@ -122,6 +123,8 @@ type subscription struct {
 	// due contains the names that must be sent, for kinds that are sent in part. The value is true if the client waits for the
 	// name, and false if the name has only changed.
 	due map[string]bool
+	// mostDue is the highest known length of this map.
+	mostDue int
 	// held contains removals that wait for routes (see gate.go).
 	held map[string]struct{}
 	// since is the time of the oldest change that has not been sent yet.
@@ -164,6 +167,8 @@ type flight struct {
 	// covers is the position up to which every change of the type has been sent with this response. It is zero if some changes
 	// remain.
 	covers feed.Position
+	// cost is its part of the backlog.
+	cost int
 }
 
 func (f flight) has(name string) bool {
@@ -180,6 +185,7 @@ func (s *core) close() {
 		sub.set, sub.wildcard = nil, false
 	}
 	s.table.forget(s.inbox)
+	s.setBacklog(0)
 }
 
 func (s *core) subscription(url string) (sub *subscription, first bool, err error) {
@@ -306,8 +312,10 @@ func (s *core) subscribe(sub *subscription, names []string, star, wildcard, firs
 	if err != nil {
 		return err
 	}
-	if created { // for each name, under the table's write lock
-		s.units += 1 + len(names)/unitNames
+	if cost := 1 + len(names)/unitNames; created { // for each name, under the table's write lock
+		s.units += cost
+	} else { // also if the request answers a response
+		s.units = max(s.units, cost)
 	}
 	for _, name := range names {
 		if old.has(name) || s.cfg.faults.ignoreAddedNames && !first {
@@ -325,6 +333,9 @@ func (s *core) subscribe(sub *subscription, names []string, star, wildcard, firs
 			if !sub.set.has(name) {
 				delete(sub.due, name)
 				delete(sub.held, name)
+				if !wildcard {
+					delete(sub.changed, name)
+				}
 				delete(sub.denied, name)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // StreamStatus is the state of one stream as operators see it.
@@ -123,6 +124,15 @@ func (s *Server) tookBack(st *stream, m *Miss) {
 	s.metrics.missed.WithLabelValues(kindOf(m.Type).label).Inc()
 	s.complain("a client had newer resources than this relay, and got older ones", st, "type", m.Type, "shown", m.Shown, "had", m.Had,
 		"waited", s.cfg.CatchUp)
+}
+
+// noteLimit records the status of a stream if it says that a limit was exceeded, and returns it.
+func (s *Server) noteLimit(st *stream, err error) error {
+	if status.Code(err) == codes.ResourceExhausted {
+		s.metrics.limited.Inc()
+		s.complain("a stream exceeded a limit and was closed", st, "error", status.Convert(err).Message())
+	}
+	return err
 }
 
 // complain logs an event that a client caused, within limits.
