@@ -1,20 +1,13 @@
 package serve
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"runtime"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
-	"golang.org/x/sys/unix"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
@@ -197,102 +190,4 @@ func heap() uint64 {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
-}
-
-// BenchmarkBroadcast measures the same over gRPC on loopback, with clients on the same machine. One op is one change that 1,000
-// streams on 20 connections have received.
-func BenchmarkBroadcast(b *testing.B) {
-	const streams, connections = 1000, 20
-	for _, endpoints := range []int{10, 1000} {
-		for _, peer := range peers {
-			b.Run(fmt.Sprintf("endpoints=%d/%s", endpoints, peer.name), func(b *testing.B) {
-				log := newLog(b, assignment(endpoints, 0))
-				r := startRelayWith(b, log, "", func(c *Config) { c.Name = "" },
-					append(ServerOptions(), grpc.ForceServerCodecV2(peer.codec)))
-				var got atomic.Int64
-				all := make(chan struct{}, 1)
-				var running sync.WaitGroup
-				ctx, cancel := context.WithCancel(context.Background())
-				for range connections {
-					conn := dialRaw(b, r.address)
-					for range streams / connections {
-						stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
-							discovery.AggregatedDiscoveryService_StreamAggregatedResources_FullMethodName)
-						if err != nil {
-							b.Fatal(err)
-						}
-						running.Go(func() { receiveAll(stream, &got, streams, all) })
-					}
-				}
-				<-all
-				changes := []feed.Change{assignment(endpoints, 1), assignment(endpoints, 2)}
-				b.ResetTimer()
-				before := processorTime(b)
-				for n := range b.N {
-					r.commit(changes[n&1])
-					<-all
-				}
-				b.StopTimer()
-				// The processor time of both sides. Other work on the machine affects it less than the elapsed time.
-				spent := processorTime(b) - before
-				b.ReportMetric(float64(spent.Nanoseconds())/1000/float64(b.N)/streams, "cpu-µs/push")
-				b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/streams, "µs/push")
-				cancel()
-				running.Wait()
-				anys.Clear()
-			})
-		}
-	}
-}
-
-func processorTime(b *testing.B) time.Duration {
-	var u unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
-// rawCodec does not decode messages, to keep the cost of the clients low.
-type rawCodec struct{}
-
-func (rawCodec) Marshal(v any) ([]byte, error)      { return v.([]byte), nil }
-func (rawCodec) Unmarshal(data []byte, v any) error { *v.(*[]byte) = data; return nil }
-func (rawCodec) Name() string                       { return "" }
-
-func dialRaw(b *testing.B, address string) *grpc.ClientConn {
-	b.Helper()
-	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(rawCodec{}), grpc.MaxCallRecvMsgSize(64<<20)))
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { _ = conn.Close() })
-	return conn
-}
-
-// receiveAll acknowledges every response, and closes all when every stream has received the change.
-func receiveAll(s grpc.ClientStream, got *atomic.Int64, streams int64, all chan<- struct{}) {
-	nonce := ""
-	for {
-		req, _ := proto.Marshal(&discovery.DiscoveryRequest{
-			TypeUrl: EndpointType, ResponseNonce: nonce, ResourceNames: []string{"svc"},
-		})
-		if err := s.SendMsg(req); err != nil && err != io.EOF {
-			return
-		}
-		var data []byte
-		if err := s.RecvMsg(&data); err != nil {
-			return
-		}
-		// The nonce is in the tail, after the type URL.
-		tail := string(data[max(0, len(data)-40):])
-		if i := strings.LastIndex(tail, "ClusterLoadAssignment*"); i >= 0 {
-			rest := tail[i+len("ClusterLoadAssignment*"):]
-			nonce = rest[1 : 1+int(rest[0])]
-		}
-		if got.Add(1)%streams == 0 {
-			all <- struct{}{}
-		}
-	}
 }
