@@ -101,6 +101,7 @@ func (st *stream) config(matchers []*matcherv3.NodeMatcher, contents bool) *stat
 	table := st.core.table
 	table.mu.RLock()
 	defer table.mu.RUnlock()
+	st.core.drain() // a stalled stream has left changes in its inbox
 	for _, sub := range st.core.order {
 		for _, res := range st.core.all(sub, table.shelves[sub.kind.url]) {
 			one := sub.state(res)

@@ -158,6 +158,10 @@ type inbox struct {
 	// signal wakes the stream without blocking.
 	signal func()
 	marks  []mark
+	// awake says that the stream was woken and will drain the inbox.
+	awake bool
+	// stalled says that no endpoints can be sent before the client answers. Their changes don't wake the stream, since the answer does.
+	stalled bool
 }
 
 // mark contains the changes in one type. Mostly one name has changed, which needs no map.
@@ -172,12 +176,13 @@ func newInbox() *inbox {
 	return &inbox{signal: func() {}}
 }
 
-// mark records a change, unless the stream has an exception for the name. If the inbox was empty, it is appended to woken.
+// mark records a change, unless the stream has an exception for the name. If the stream must be woken, it is appended to woken.
 func (ib *inbox) mark(url, name string, now time.Time, woken []*inbox) []*inbox {
 	if len(ib.exceptions) > 0 && ib.exceptions[resourceID{url, name}] != nil {
 		return woken
 	}
-	if len(ib.marks) == 0 {
+	if !ib.awake && (!ib.stalled || url != EndpointType) {
+		ib.awake = true
 		woken = append(woken, ib)
 	}
 	i := slices.IndexFunc(ib.marks, func(m mark) bool { return m.url == url })

@@ -152,3 +152,23 @@ func TestLargeAnswersUseUpTheBudgetAlsoForNewStreams(t *testing.T) {
 		}
 	})
 }
+
+func TestEndpointsDoNotWakeAStreamThatCannotSendThem(t *testing.T) {
+	suite.SingleThreaded(t)
+	s := newScript(faults{})
+	c := newDeltaClient(s.relay(""))
+	c.subscribe(EndpointType, "a")
+	c.settle(t)
+	for i := range maxFlight {
+		commitTo(t, s, fmt.Sprint("commit EDS/a=", i))
+		expect(t, c.receive(t), fmt.Sprint("EDS a=", i))
+	}
+	if commitTo(t, s, "commit EDS/a=last"); c.core.inbox.awake {
+		t.Error("endpoints woke the stream")
+	}
+	if commitTo(t, s, "commit CDS/b=1"); !c.core.inbox.awake {
+		t.Error("a cluster did not wake the stream")
+	}
+	c.answer()
+	expect(t, c.settle(t), "CDS b=1", "EDS a=last")
+}

@@ -24,6 +24,9 @@ func (s *core) respond(now time.Time) (out []*response, again time.Time, err err
 				s.units += r.size() / unitBytes
 			}
 		}
+		if sub.kind.url == EndpointType {
+			s.inbox.stalled = len(sub.flight) >= maxFlight
+		}
 	}
 	again, err = s.deadline(now)
 	return out, again, err
@@ -40,7 +43,7 @@ func (s *core) drain() {
 		}
 	}
 	clear(s.inbox.marks)
-	s.inbox.marks = s.inbox.marks[:0]
+	s.inbox.marks, s.inbox.awake = s.inbox.marks[:0], false
 }
 
 // schedule makes a changed name due, if the stream still requests it.
