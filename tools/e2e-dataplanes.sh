@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Tests data planes behind real relays. envoy.sh and grpc.sh install them.
+# Tests data planes behind real relays. envoy.sh, grpc.sh and rpc.sh install them.
 #   RUN=name  only the tests with that name
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 PENTAD_ENVOY=$(tools/envoy.sh)
 PENTAD_GRPC=$(tools/grpc.sh)
-export PENTAD_GRPC PENTAD_ENVOY PENTAD_BINARY=${PENTAD_BINARY:-$PWD/.bin/pentad}
+PENTAD_RPC=$(tools/rpc.sh)
+export PENTAD_RPC PENTAD_GRPC PENTAD_ENVOY PENTAD_BINARY=${PENTAD_BINARY:-$PWD/.bin/pentad}
 exec go test -tags e2e -count 1 -v -timeout 10m -vet=off ${RUN:+-run "$RUN"} ./e2e-multicluster/dataplanes

@@ -52,6 +52,7 @@ type estate struct {
 	made      int
 	services  []string             // with the same instances
 	units     map[string]*instance // of shardedService
+	more      func() []object      // further services for the registry, if not nil
 	loopback  string               // the port of the sidecar
 	planes    []dataPlane
 	steps     []stepCalls
@@ -117,10 +118,12 @@ func (e *estate) add() *instance {
 	return e.instances[len(e.instances)-1]
 }
 
+// object is a part of the registry file.
+type object = map[string]any
+
 // register writes the registry file with all instances.
 func (e *estate) register() {
 	e.Helper()
-	type object = map[string]any
 	var instances []object
 	for _, in := range e.instances {
 		numbers := object{}
@@ -144,6 +147,9 @@ func (e *estate) register() {
 			instances = append(instances, object{"name": in.name, "unit": unit, "address": "127.0.0.1", "ports": object{"grpc": in.port("grpc")}})
 		}
 		services = append(services, object{"name": shardedService, "instances": instances, "ports": []object{{"name": "grpc", "port": 9002, "protocol": "GRPC"}}})
+	}
+	if e.more != nil {
+		services = append(services, e.more()...)
 	}
 	text, err := yaml.Marshal(object{"services": services})
 	e.must(err)

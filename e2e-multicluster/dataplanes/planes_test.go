@@ -76,6 +76,18 @@ func (e *estate) logFile(name string) *os.File {
 	return file
 }
 
+// beginCalling is like keepCalling, but first waits until a call succeeds.
+func (e *estate) beginCalling(c *caller) {
+	e.Helper()
+	until(e.T, c.name+" reaches the service", func() error {
+		ctx, cancel := context.WithTimeout(e.ctx, time.Second)
+		defer cancel()
+		_, err := c.call(ctx)
+		return err
+	})
+	e.keepCalling(c)
+}
+
 // keepCalling runs a caller until the test ends.
 func (e *estate) keepCalling(c *caller) {
 	e.callers = append(e.callers, c)
@@ -96,20 +108,12 @@ func (e *estate) startProxy(protocol string, flags ...string) {
 	taken, err := net.Listen("tcp", free[3])
 	e.must(err)
 	e.Cleanup(func() { _ = taken.Close() })
-	tcp := func(address string) string {
-		return address[strings.LastIndexByte(address, ':')+1:] + "=" + service + ":tcp"
-	}
+	tcp := func(address string) string { return portTo(address, service, "tcp") }
 	name := "Envoy with " + protocol
 	config := e.printBootstrap("envoy", name, append(flags, "--listen", free[0], "--admin", free[1], "--tcp", tcp(free[3]), "--tcp", tcp(free[2]))...)
 	e.proxies = append(e.proxies, startEnvoy(e.T, name, free[0], free[1], protocol, config))
 	e.planes = append(e.planes, dataPlane{name, grpcCall(e.T, free[0])})
 	for _, c := range callers(e.T, name, free[0], free[2]) {
-		until(e.T, c.name+" reaches the service", func() error {
-			ctx, cancel := context.WithTimeout(e.ctx, time.Second)
-			defer cancel()
-			_, err := c.call(ctx)
-			return err
-		})
-		e.keepCalling(c)
+		e.beginCalling(c)
 	}
 }

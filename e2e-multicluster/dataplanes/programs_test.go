@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,11 +70,9 @@ func (e *estate) program(language, packages, socket string) {
 	e.startProgram(language, e.command(language, packages), "--sidecar", socket)
 }
 
-// startProgram starts a program with the bootstrap that the command line prints for the flags, and a caller that uses it. They end with
-// the test.
-func (e *estate) startProgram(name string, cmd *exec.Cmd, flags ...string) {
+// converse starts a program that ends with the test, and returns its input and its output.
+func (e *estate) converse(name string, cmd *exec.Cmd) (io.Writer, *bufio.Reader) {
 	e.Helper()
-	cmd.Env = append(cmd.Environ(), "GRPC_XDS_BOOTSTRAP_CONFIG="+string(e.printBootstrap("grpc", name, flags...)))
 	in, err := cmd.StdinPipe()
 	e.must(err)
 	out, printed, err := os.Pipe() // launch waits for the process while its output is read, which StdoutPipe doesn't allow
@@ -87,7 +86,15 @@ func (e *estate) startProgram(name string, cmd *exec.Cmd, flags ...string) {
 		<-ended
 		_ = out.Close()
 	})
-	answers := bufio.NewReader(out)
+	return in, bufio.NewReader(out)
+}
+
+// startProgram starts a program with the bootstrap that the command line prints for the flags, and a caller that uses it. They end with
+// the test.
+func (e *estate) startProgram(name string, cmd *exec.Cmd, flags ...string) {
+	e.Helper()
+	cmd.Env = append(cmd.Environ(), "GRPC_XDS_BOOTSTRAP_CONFIG="+string(e.printBootstrap("grpc", name, flags...)))
+	in, answers := e.converse(name, cmd)
 	var one sync.Mutex
 	call := func(_ context.Context, service, shard string) (string, error) {
 		one.Lock()

@@ -142,14 +142,20 @@ var endpointAddress = regexp.MustCompile(`address: 10\.(\S+)\n(\s+)port_value: \
 // backend on loopback: 10.1.0.1 by 127.1.0.1.
 func serveGolden(t *testing.T, file string) string {
 	t.Helper()
+	backends := newBackends(t)
+	return serveGoldenAt(t, file, func(host string) string { return backends.listen(t, host) })
+}
+
+// serveGoldenAt is like serveGolden, with a function that returns the address of each backend.
+func serveGoldenAt(t *testing.T, file string, backend func(host string) string) string {
+	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "xds-relay", "render", "testdata", "out", file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	backends := newBackends(t)
 	text = endpointAddress.ReplaceAllFunc(text, func(found []byte) []byte {
 		parts := endpointAddress.FindSubmatch(found)
-		host, port, _ := net.SplitHostPort(backends.listen(t, "127."+string(parts[1])))
+		host, port, _ := net.SplitHostPort(backend("127." + string(parts[1])))
 		return fmt.Appendf(nil, "address: %s\n%sport_value: %s", host, parts[2], port)
 	})
 	var golden struct {
@@ -194,9 +200,14 @@ func serveResources(t testing.TB, class render.Class, log *feed.Log) string {
 	body := func(r render.Resource, ok bool) ([]byte, bool) { return r.Body, ok }
 	server, err := serve.New(serve.Config{View: serve.View{
 		Resources: log,
-		Listeners: func(n serve.Node) ([]string, error) { return class.Listeners(n.Metadata) },
-		OnDemand:  func(kind, name string) ([]byte, bool) { return body(render.OnDemand(kind, name, view)) },
-		Absent:    func(kind, name string) ([]byte, bool) { return body(render.Absent(kind, name, view)) },
+		Listeners: func(n serve.Node) ([]string, error) {
+			if n.Agent == serve.MOSN {
+				return nil, nil
+			}
+			return class.Listeners(n.Metadata)
+		},
+		OnDemand: func(kind, name string) ([]byte, bool) { return body(render.OnDemand(kind, name, view)) },
+		Absent:   func(kind, name string) ([]byte, bool) { return body(render.Absent(kind, name, view)) },
 	}, Drain: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)

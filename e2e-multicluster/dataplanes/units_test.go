@@ -22,11 +22,11 @@ const shardedService = "accounts.shop"
 var refusedCall = codes.FailedPrecondition.String()
 
 // declareUnits starts shardedService: rz01 owns the shards 0 to 4, and rz02 those from 5 to 9. An instance has the name of its unit.
-func (e *estate) declareUnits() {
+func (e *estate) declareUnits(others ...v1alpha1.ServiceBinding) {
 	e.Helper()
 	spec := v1alpha1.UnitizationSpec{
 		Shards: 10, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyLastDigits}, Guard: true,
-		Services: []v1alpha1.ServiceBinding{{Name: shardedService}},
+		Services: append(others, v1alpha1.ServiceBinding{Name: shardedService}),
 		// A freeze ends with the permits at the latest. Relays acknowledge none for as long after their start.
 		Permit: v1alpha1.PermitTerms{Duration: &metav1.Duration{Duration: patience / 2}},
 	}
