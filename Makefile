@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes bench bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated clean check-go
 
 help: ## show this list
@@ -93,6 +93,9 @@ e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and
 e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages while endpoints, relays and servers come and go (RUN=name: only those tests)
 	@RUN="$(RUN)" tools/e2e-dataplanes.sh
 
+e2e-mosn: build ## build MOSN from its module, and test HTTP, gRPC, TCP, Dubbo and SOFARPC through it; soak includes it
+	@tools/e2e-mosn.sh
+
 FUZZTIME ?= 10s
 fuzz: check-go ## run each fuzz target for FUZZTIME
 	@tools/fuzz.sh $(FUZZTIME)
@@ -122,6 +125,7 @@ soak: build ## run many hours of tests before a release: long explorations, simu
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory fuzz FUZZTIME=10m
 	@$(MAKE) --no-print-directory e2e
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters
+	@$(MAKE) --no-print-directory e2e-mosn
 	@$(MAKE) --no-print-directory drill-planted
 
 lint: check-go ## run gofmt, vet and staticcheck, and check the import walls
