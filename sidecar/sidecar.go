@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	secretv3 "github.com/envoyproxy/go-control-plane/envoy/service/secret/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
@@ -105,7 +104,7 @@ func (s *Sidecar) serveGRPC() {
 	secretv3.RegisterSecretDiscoveryServiceServer(s.socket, s.secrets)
 	s.loopback = grpc.NewServer(append(serve.ServerOptions(), s.limit())...)
 	for _, server := range []*grpc.Server{s.socket, s.loopback} {
-		discovery.RegisterAggregatedDiscoveryServiceServer(server, xds)
+		serve.RegisterServices(server, xds)
 	}
 }
 
