@@ -243,14 +243,14 @@ func (e *estate) settle(during string, may int) {
 }
 
 // issueWorkload returns a new certificate for a workload.
-func (e *estate) issueWorkload(name string) identity.Files {
+func (e *estate) issueWorkload(name string, hosts ...string) identity.Files {
 	e.Helper()
 	authorities, err := ca.OpenAuthorities(e.path("certificates", "authorities"), trustDomain, time.Hour)
 	e.must(err)
 	folder := e.TempDir()
 	files := identity.Files{Cert: filepath.Join(folder, "tls.crt"), Key: filepath.Join(folder, "tls.key"), CA: filepath.Join(folder, "ca.crt")}
 	id := identity.ID{TrustDomain: trustDomain, Role: identity.RoleWorkload, Name: name}
-	e.must(authorities.Issue(ca.Request{ID: id, Validity: time.Hour}, files))
+	e.must(authorities.Issue(ca.Request{ID: id, Hosts: hosts, Validity: time.Hour}, files))
 	return files
 }
 

@@ -5,14 +5,10 @@ package dataplanes
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"pentad.dev/pentad/dev"
-	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/xds-relay/upstreams/upstreamtest"
 )
@@ -31,20 +27,11 @@ upstreams:
 
 func TestEnvoyGetsTheResourcesOfAnUpstreamBesideThoseOfPentad(t *testing.T) {
 	e := startEstate(t)
-	authorities, err := ca.OpenAuthorities(e.path("certificates", "authorities"), trustDomain, time.Hour)
-	e.must(err)
-	issue := func(name string) identity.Files {
-		dir := t.TempDir()
-		files := identity.Files{Cert: dir + "/tls.crt", Key: dir + "/tls.key", CA: dir + "/ca.crt"}
-		id := identity.ID{TrustDomain: trustDomain, Role: identity.RoleWorkload, Name: name}
-		e.must(authorities.Issue(ca.Request{ID: id, Hosts: []string{"127.0.0.1"}, Validity: time.Hour}, files))
-		return files
-	}
 	backends := []*instance{newInstance(t, "fleet-1"), newInstance(t, "fleet-2")}
 	processes := e.site.Supervisor()
 	// Each relay translates in another direction.
 	for i, c := range []struct{ up, down string }{{"sotw", "delta"}, {"delta", "state of the world"}} {
-		relay, address, files := processes.Names(dev.RoleRelay)[i], loopback.Address(t), issue("fleet")
+		relay, address, files := processes.Names(dev.RoleRelay)[i], loopback.Address(t), e.issueWorkload("fleet", "127.0.0.1")
 		restart := func() {
 			processes.Stop(relay)
 			e.must(processes.Start(relay))
@@ -64,11 +51,9 @@ func TestEnvoyGetsTheResourcesOfAnUpstreamBesideThoseOfPentad(t *testing.T) {
 			backend := in.listeners["http1"].Addr().String()
 			upstream.Set("web", append(upstreamtest.Service("fleet_web", theirs, backend), upstreamtest.Service("fleet_clash", egress, backend)...)...)
 		}
-		own := issue("edge/web")
-		bootstrap, err := exec.Command(e.binary, "bootstrap", "envoy", "--node", "web-1", "--region", "hangzhou", "--center", center,
-			"--listen", egress, "--admin", admin, "--relay", e.site.Relays(center)[i], "--single-relay",
-			"--cert", own.Cert, "--key", own.Key, "--ca", own.CA, "--secrets", t.TempDir()).Output()
-		e.must(err)
+		own := e.issueWorkload("edge/web")
+		bootstrap := e.printBootstrap("envoy", "web-1", "--listen", egress, "--admin", admin, "--relay", e.site.Relays(center)[i], "--single-relay",
+			"--cert", own.Cert, "--key", own.Key, "--ca", own.CA, "--secrets", t.TempDir())
 		reaches := func(t *testing.T, proxy *envoy, in *instance) {
 			t.Helper()
 			until(t, "the upstream's listener", func() error { return request{host: "any", status: 200, answer: in.name}.check(theirs) })
