@@ -77,6 +77,7 @@ func exactly(header, value string) *routev3.HeaderMatcher {
 
 // exactMatch is like exactly, in the older form. MOSN and the C core of gRPC 1.51 know no other, and Envoy warns about it.
 func exactMatch(header, value string) *routev3.HeaderMatcher {
+	//lint:ignore SA1019 these data planes need the older form
 	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_ExactMatch{ExactMatch: value}}
 }
 

@@ -111,7 +111,7 @@ func mosnRefuse(match *routev3.RouteMatch, status uint32) *routev3.Route {
 
 // mosnRegex matches a header whose value contains a match of the expression.
 func mosnRegex(header, expression string) *routev3.HeaderMatcher {
-	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_SafeRegexMatch{
-		SafeRegexMatch: &matcherv3.RegexMatcher{Regex: expression},
-	}}
+	//lint:ignore SA1019 MOSN doesn't read string_match
+	match := &routev3.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: &matcherv3.RegexMatcher{Regex: expression}}
+	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: match}
 }
