@@ -75,13 +75,21 @@ func (r *relay) dial(target string) *grpc.ClientConn {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	conn, err := grpc.NewClient(target, grpc.WithResolvers(resolver),
+	conn, err := grpc.NewClient(target, grpc.WithResolvers(resolver), grpc.WithContextDialer(dialLoopback),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { conn.Close() })
 	return conn
+}
+
+// dialLoopback refuses other addresses, such as those in golden files, which may belong to real machines.
+func dialLoopback(ctx context.Context, address string) (net.Conn, error) {
+	if host, _, _ := net.SplitHostPort(address); !net.ParseIP(host).IsLoopback() {
+		return nil, fmt.Errorf("%s is not on loopback", address)
+	}
+	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 }
 
 // backends starts n real servers and returns their addresses. They return their name in a header.
