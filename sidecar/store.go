@@ -81,7 +81,7 @@ func (s *store) open(name string) (*program, error) {
 	}
 	view := serve.View{Class: name, Resources: log, Since: render.Since, Clusters: render.Clusters}
 	refusing := render.View{Class: render.ClassGRPC, Region: "none", Center: "none"} // the place doesn't matter for absent names
-	for _, class := range []render.Class{render.ClassEnvoy, render.ClassGateway} {
+	for _, class := range []render.Class{render.ClassEnvoy, render.ClassGateway, render.ClassNetworkGateway} {
 		if name == class.String() {
 			refusing.Class = class
 			view.Listeners = func(n serve.Node) ([]string, error) { return class.Listeners(n.Metadata) }

@@ -18,7 +18,7 @@ import (
 // emptyView serves no services.
 func emptyView(t *testing.T) serve.View {
 	t.Helper()
-	r, err := newRendition(classes(process.Place{Region: "hangzhou", Center: "hz-a"})[0], feed.Options{})
+	r, err := newRendition(classes(process.Place{Region: "hangzhou", Center: "hz-a"}, "hz-a")[0], feed.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func runWith(t *testing.T, cfg discovery.Config) *pipeline {
 	if cfg.SilentAfter == 0 {
 		cfg.SilentAfter = 400 * time.Millisecond
 	}
-	p, err := newPipeline(discovery.New(cfg), classes(process.Place{Region: "hangzhou", Center: "hz-a"}), log)
+	p, err := newPipeline(discovery.New(cfg), classes(process.Place{Region: "hangzhou", Center: "hz-a"}, "hz-a"), log)
 	if err != nil {
 		t.Fatal(err)
 	}

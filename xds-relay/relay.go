@@ -88,7 +88,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 		return nil, err
 	}
 	reader := discovery.New(discovery.Config{Feeds: r.upstream, Cluster: config.Cluster, Level: r.applyLevel, Log: r.log})
-	if r.pipeline, err = newPipeline(reader, classes(config.Place), r.log); err != nil {
+	if r.pipeline, err = newPipeline(reader, classes(config.Place, config.Cluster), r.log); err != nil {
 		return nil, err
 	}
 	r.cache, err = upstreams.New(upstreams.Config{

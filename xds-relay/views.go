@@ -29,9 +29,9 @@ type class struct {
 	listeners func(serve.Node) ([]string, error)
 }
 
-// classes returns the classes that a relay in this place serves, with the default first. A data plane that belongs to no other
+// classes returns the classes that a relay in this place and cluster serves, with the default first. A data plane that belongs to no other
 // class gets the default, so the resources of this must suit the least capable one. To serve another class, add it here.
-func classes(at process.Place) []class {
+func classes(at process.Place, cluster string) []class {
 	return []class{
 		{view: render.View{Class: render.ClassGRPC, Region: at.Region, Center: at.Center}},
 		{
@@ -47,6 +47,11 @@ func classes(at process.Place) []class {
 			view:      render.View{Class: render.ClassGateway, Region: at.Region, Center: at.Center},
 			takes:     func(n serve.Node) bool { return n.Agent == "gateway" },
 			listeners: func(n serve.Node) ([]string, error) { return render.ClassGateway.Listeners(n.Metadata) },
+		},
+		{
+			view:      render.View{Class: render.ClassNetworkGateway, Region: at.Region, Center: at.Center, Cluster: cluster},
+			takes:     func(n serve.Node) bool { return n.Agent == render.ClassNetworkGateway.String() },
+			listeners: func(n serve.Node) ([]string, error) { return render.NetworkListeners(n.Metadata, cluster) },
 		},
 	}
 }

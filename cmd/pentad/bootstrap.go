@@ -17,7 +17,7 @@ func newBootstrapCommand() *cobra.Command {
 		Short: "Write the bootstrap configuration of a data plane",
 		Args:  exactArgs(),
 	}
-	cmd.AddCommand(newBootstrapGRPCCommand(), newBootstrapEnvoyCommand(), newBootstrapGatewayCommand(), newBootstrapMOSNCommand())
+	cmd.AddCommand(newBootstrapGRPCCommand(), newBootstrapEnvoyCommand(), newBootstrapGatewayCommand(), newBootstrapNetworkGatewayCommand(), newBootstrapMOSNCommand())
 	return cmd
 }
 

@@ -193,6 +193,9 @@ func tierText(t answers.Tier, parts bool) string {
 	var names []string
 	for _, target := range t.Targets {
 		name := target.Cluster
+		if target.ThroughGateways {
+			name += " (gateways)"
+		}
 		if parts {
 			name += " " + strconv.FormatFloat(target.Percent, 'f', -1, 64) + "%"
 		}

@@ -195,6 +195,8 @@ type Target struct {
 	Percent float64 `json:"percent"`
 	// Endpoints is how many of its endpoints take them.
 	Endpoints int `json:"endpoints"`
+	// ThroughGateways is true if the cluster is in another network. Only Envoy and gRPC clients use it then.
+	ThroughGateways bool `json:"throughGateways,omitempty"`
 }
 
 // Owner is a unit that owns shards.

@@ -189,6 +189,7 @@ func ValidateClusterUpdate(cluster, old *Cluster) field.ErrorList {
 
 func validateClusterReferences(cluster, old *Cluster, lookup Lookup) field.ErrorList {
 	errs := validateFullCenter(field.NewPath("spec", "center"), cluster.Spec.Center, "a cluster", lookup)
+	errs = append(errs, validateOwnGateways(field.NewPath("spec", "gateways"), cluster, lookup)...)
 	if old != nil {
 		errs = append(errs, validateClusterLabels(field.NewPath("metadata", "labels"), labels.FormatLabels(cluster.Labels),
 			old, cluster, lookup)...)

@@ -109,8 +109,8 @@ const ConditionReachedByAll = "ReachedByAll"
 const (
 	// ReasonOtherNetworks: the message names the clusters.
 	ReasonOtherNetworks = "OtherNetworks"
-	// ReasonOneNetwork: all clusters are in one network.
-	ReasonOneNetwork = "OneNetwork"
+	// ReasonReached: all clusters are in one network, or the cluster has gateways.
+	ReasonReached = "Reached"
 )
 
 // validateMember validates the fields of a cluster's spec that are defined in this file.
@@ -256,6 +256,19 @@ func validateGateways(path *field.Path, gateways []ClusterGateway) field.ErrorLi
 		}
 		if slices.Contains(gateways[:i], g) {
 			errs = append(errs, field.Duplicate(at, fmt.Sprintf("%s:%d", g.Address, g.Port)))
+		}
+	}
+	return errs
+}
+
+// validateOwnGateways refuses the gateways of other clusters: callers choose a cluster by the address of its gateway.
+func validateOwnGateways(path *field.Path, cluster *Cluster, lookup Lookup) (errs field.ErrorList) {
+	for i, g := range cluster.Spec.Gateways {
+		for other := range lookup.Clusters() {
+			if other.Name != cluster.Name && slices.Contains(other.Spec.Gateways, g) {
+				errs = append(errs, field.Invalid(path.Index(i), fmt.Sprintf("%s:%d", g.Address, g.Port),
+					fmt.Sprintf("is a gateway of cluster %q: a gateway leads to one cluster, so run another at its own address or port", other.Name)))
+			}
 		}
 	}
 	return errs

@@ -72,3 +72,11 @@ func TestKubernetesClustersNeedALevel(t *testing.T) {
 		}
 	}
 }
+
+func TestAGatewayBelongsToOneCluster(t *testing.T) {
+	d, c := unitized(), kubernetes(func(*ClusterSpec) {})
+	d.clusters[c.Name] = c
+	expect(t, ValidateReferences(c, c, d))
+	d.clusters["hz-b-vm"].Spec.Gateways = c.Spec.Gateways
+	expect(t, ValidateReferences(c, c, d), mistake{"spec.gateways[0]", "203.0.113.7:15443", `is a gateway of cluster "hz-b-vm"`})
+}

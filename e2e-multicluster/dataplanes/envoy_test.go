@@ -24,6 +24,7 @@ type envoy struct {
 	t testing.TB
 	// egress is where applications call services, and admin the admin page.
 	name, egress, admin string
+	process             *os.Process
 }
 
 // protocols are the two forms of xDS, by the name that Envoy has for them.
@@ -51,7 +52,7 @@ func startEnvoy(t testing.TB, name, egress, admin, protocol string, config []byt
 			t.Logf("the log of %s ends with (%v):\n%s", name, err, text[max(0, len(text)-4000):])
 		}
 	})
-	e := &envoy{t: t, name: name, egress: egress, admin: admin}
+	e := &envoy{t: t, name: name, egress: egress, admin: admin, process: cmd.Process}
 	until(t, name+" starts", func() error {
 		select {
 		case <-ended:

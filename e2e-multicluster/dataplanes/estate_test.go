@@ -29,7 +29,7 @@ import (
 // service is what the callers call. It has the name of a Kubernetes Service, with its namespace.
 const service = "checkout.shop"
 
-// center is the only center of the estate.
+// center is where the services run.
 const center = "hz-a"
 
 const trustDomain = "pentad.test"
@@ -46,6 +46,7 @@ type estate struct {
 	*testing.T
 	site      *dev.Site
 	operator  *client.Client
+	callersIn string
 	binary    string
 	data      string
 	instances []*instance
@@ -65,9 +66,15 @@ type estate struct {
 
 func startEstate(t *testing.T) *estate {
 	t.Helper()
-	e := &estate{T: t, binary: executable(t, "PENTAD_BINARY"), data: t.TempDir(), services: []string{service}}
+	return startEstateOf(t, estateFile, center)
+}
+
+// startEstateOf is like startEstate, for any estate file. The data planes will be in the center callersIn.
+func startEstateOf(t *testing.T, text, callersIn string) *estate {
+	t.Helper()
+	e := &estate{T: t, binary: executable(t, "PENTAD_BINARY"), data: t.TempDir(), services: []string{service}, callersIn: callersIn}
 	file := filepath.Join(e.data, "small.yaml")
-	e.must(os.WriteFile(file, []byte(estateFile), 0o644))
+	e.must(os.WriteFile(file, []byte(text), 0o644))
 	var err error
 	e.site, err = dev.Open(dev.Config{
 		Estate: file, Data: filepath.Join(e.data, "estate"), Binary: e.binary, Out: io.Discard, Log: slog.New(slog.DiscardHandler),

@@ -29,7 +29,7 @@ import (
 )
 
 func TestAGatewaySendsRequestsToTheOwnerOfTheirKey(t *testing.T) {
-	s := startShop(t)
+	s := startShop(startEstate(t))
 	s.checkRequests()
 	s.checkRandomKeys()
 	s.checkRenewal()
@@ -199,7 +199,7 @@ func (s *shop) checkRenewal() {
 
 // checkOutdatedRoutes moves a shard while the gateway has no relay. Only the old owner's guard can tell it where the shard is.
 func (s *shop) checkOutdatedRoutes() {
-	s.site.Supervisor().Stop(dev.RelayName(center, 2))
+	s.site.Supervisor().Stop(dev.RelayName(s.callersIn, 2))
 	made, err := s.operator.Switchovers().Create(s.ctx, &v1alpha1.Switchover{
 		ObjectMeta: metav1.ObjectMeta{Name: "seven"},
 		Spec: v1alpha1.SwitchoverSpec{Mode: v1alpha1.SwitchoverPlanned, Moves: []v1alpha1.Move{{

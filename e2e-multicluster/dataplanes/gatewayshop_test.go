@@ -18,7 +18,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"google.golang.org/grpc"
@@ -58,9 +57,9 @@ type shop struct {
 	signer  ed25519.PrivateKey
 }
 
-func startShop(t *testing.T) *shop {
-	t.Helper()
-	s := &shop{estate: startEstate(t)}
+func startShop(e *estate) *shop {
+	e.Helper()
+	s := &shop{estate: e}
 	s.declare()
 	s.startServices()
 	s.startGateway()
@@ -206,7 +205,7 @@ func (s *shop) startGateway() {
 	loginCA := filepath.Join(folder, "login.crt")
 	s.must(os.WriteFile(loginCA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: login.Certificate().Raw}), 0o644))
 	s.signer, s.public = signer, s.issuePublic("first")
-	config := s.printBootstrap("gateway", "gateway-1", append(s.directly(s.site.Relays(center)[1]), "--single-relay",
+	config := s.printBootstrap("gateway", "gateway-1", append(s.directly(s.site.Relays(s.callersIn)[1]), "--single-relay",
 		"--listen", free[0], "--admin", free[1], "--secrets", folder, "--tls-cert", s.public.Cert, "--tls-key", s.public.Key,
 		"--jwks", login.URL+"/keys", "--jwks-ca", loginCA)...)
 	s.gateway = startEnvoy(s.T, "the gateway", free[0], free[1], "delta", config)

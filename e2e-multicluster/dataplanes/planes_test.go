@@ -54,7 +54,7 @@ func (e *estate) printed(args ...string) []byte {
 // printBootstrap returns the bootstrap for a kind of data planes.
 func (e *estate) printBootstrap(kind, node string, flags ...string) []byte {
 	e.Helper()
-	return e.printed(append([]string{"bootstrap", kind, "--node", node, "--region", "hangzhou", "--center", center}, flags...)...)
+	return e.printed(append([]string{"bootstrap", kind, "--node", node, "--region", "hangzhou", "--center", e.callersIn}, flags...)...)
 }
 
 // directly returns the flags for the bootstrap of a data plane that shows its certificate to the relays itself.

@@ -22,7 +22,7 @@ func (e *estate) sidecar() (socket string, restart func()) {
 	e.Cleanup(func() { _ = os.RemoveAll(folder) })
 	socket, e.loopback = filepath.Join(folder, "socket"), freeAddresses(e.T, 1)[0]
 	config, err := yaml.Marshal(map[string]any{
-		"relays": e.site.Relays(center), "dataDir": filepath.Join(folder, "data"), "listen": map[string]string{"socket": socket, "xds": e.loopback},
+		"relays": e.site.Relays(e.callersIn), "dataDir": filepath.Join(folder, "data"), "listen": map[string]string{"socket": socket, "xds": e.loopback},
 		"certificates": e.issueWorkload("sidecar"),
 	})
 	e.must(err)

@@ -231,16 +231,15 @@ func (c *Catalog) cellOf(place cellPlace, clusters []ClusterEndpoints) *Cell {
 				continue
 			}
 		}
-		of := cl
-		of.Slices = make([]*Slice, 0, len(cl.Slices))
-		for _, s := range cl.Slices {
-			if s.unit == "" || s.unit == place.unit || c.broken.has(breakUnit) {
-				of.Slices = append(of.Slices, s)
-			}
-		}
-		cell.Clusters = append(cell.Clusters, of)
+		cl.Slices, cl.Remote = c.ofUnit(cl.Slices, place.unit), c.ofUnit(cl.Remote, place.unit)
+		cell.Clusters = append(cell.Clusters, cl)
 	}
 	return cell
+}
+
+// ofUnit returns the slices that name a unit or no unit.
+func (c *Catalog) ofUnit(all []*Slice, unit string) []*Slice {
+	return slices.DeleteFunc(slices.Clone(all), func(s *Slice) bool { return s.unit != "" && s.unit != unit && !c.broken.has(breakUnit) })
 }
 
 // touchCells marks the services of every Unitization with a cell in a center as changed.

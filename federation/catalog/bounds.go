@@ -19,8 +19,8 @@ type Bounds struct {
 	ranges     []netip.Prefix
 	// network is the name of the cluster's network, which may be empty.
 	network string
-	// gateways says that the cluster has declared some.
-	gateways bool
+	// gateways are where callers in other networks reach the cluster.
+	gateways []netip.AddrPort
 	// since is when the cluster was declared, in milliseconds since 1970.
 	since int64
 }
@@ -31,12 +31,16 @@ var special = []netip.Prefix{
 	netip.MustParsePrefix("::1/128"), netip.MustParsePrefix("fe80::/10"),
 }
 
-// NewBounds reads them from a cluster's object. It fails on a range of addresses that can't be read.
+// NewBounds reads them from a cluster's object. It fails on an address or a range that can't be read.
 func NewBounds(cluster *v1alpha1.Cluster) (*Bounds, error) {
 	spec := &cluster.Spec
-	b := &Bounds{
-		cluster: cluster.Name, allow: spec.Allow, network: spec.Network, gateways: len(spec.Gateways) > 0,
-		since: cluster.CreationTimestamp.UnixMilli(),
+	b := &Bounds{cluster: cluster.Name, allow: spec.Allow, network: spec.Network, since: cluster.CreationTimestamp.UnixMilli()}
+	for i, g := range spec.Gateways {
+		address, err := netip.ParseAddr(g.Address)
+		if err != nil {
+			return nil, fmt.Errorf("spec.gateways[%d].address: %w", i, err)
+		}
+		b.gateways = append(b.gateways, netip.AddrPortFrom(address, uint16(g.Port)))
 	}
 	if spec.Allow == nil {
 		return b, nil
@@ -55,19 +59,15 @@ func NewBounds(cluster *v1alpha1.Cluster) (*Bounds, error) {
 	return b, nil
 }
 
-// Unused says why callers in a network don't use an endpoint that the cluster publishes for a service. Empty: they may use it.
-func (b *Bounds) Unused(service string, address netip.Addr, network string) string {
+// Unused says why callers don't use an endpoint that the cluster publishes for a service. Empty: they may use it.
+func (b *Bounds) Unused(service string, address netip.Addr) string {
 	switch {
 	case !b.exports(service):
 		return b.NotExported(service)
 	case !b.admits(address):
 		return fmt.Sprintf("cluster %s may not publish %s: spec.allow.addresses lacks it", b.cluster, address)
-	case b.network == network:
-		return ""
-	case b.gateways:
-		return fmt.Sprintf("cluster %s is in %s: calls through its gateways are not supported", b.cluster, networkText(b.network))
 	}
-	return fmt.Sprintf("cluster %s is in %s, and has no gateways", b.cluster, networkText(b.network))
+	return ""
 }
 
 // NotExported says why the cluster may not export a service. Empty: it may.
@@ -86,14 +86,6 @@ func (b *Bounds) Created(said int64) int64 {
 		return said
 	}
 	return max(said, b.since)
-}
-
-// networkText names a network as people say it.
-func networkText(name string) string {
-	if name == "" {
-		return "the network without a name"
-	}
-	return "network " + name
 }
 
 // namespaceOf is the part of a service's name after the last dot; empty without one.
@@ -127,7 +119,7 @@ func (b *Bounds) admits(address netip.Addr) bool {
 
 // equal says whether two Bounds give the same answers.
 func (b *Bounds) equal(o *Bounds) bool {
-	if b.cluster != o.cluster || b.network != o.network || b.gateways != o.gateways || b.since != o.since {
+	if b.cluster != o.cluster || b.network != o.network || !slices.Equal(b.gateways, o.gateways) || b.since != o.since {
 		return false
 	}
 	if b.allow == nil || o.allow == nil {

@@ -45,25 +45,23 @@ func TestAClusterPublishesOnlyWhatItsObjectAllows(t *testing.T) {
 		"link-local in a range that is too wide": {allow("169.254.0.0/15"), "orders.shop", "169.254.1.1", "may not publish"},
 		"link-local by name":                     {allow("fe80::/10"), "orders.shop", "fe80::1", ""},
 	} {
-		got := bounds(t, c.spec).Unused(c.service, netip.MustParseAddr(c.address), "")
+		got := bounds(t, c.spec).Unused(c.service, netip.MustParseAddr(c.address))
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestAnEndpointInAnotherNetworkIsNotUsed(t *testing.T) {
-	address := netip.MustParseAddr("10.1.2.3")
-	spec := v1alpha1.ClusterSpec{Network: "office"}
-	if got := bounds(t, spec).Unused("orders", address, "office"); got != "" {
-		t.Errorf("callers in its own network: %s", got)
-	}
-	if got := bounds(t, spec).Unused("orders", address, ""); !strings.Contains(got, "in network office, and has no gateways") {
-		t.Errorf("callers in another network: %q", got)
-	}
-	spec.Gateways = []v1alpha1.ClusterGateway{{Address: "203.0.113.7", Port: 15443}}
-	if got := bounds(t, spec).Unused("orders", address, ""); !strings.Contains(got, "through its gateways") {
-		t.Errorf("callers in another network, with gateways: %q", got)
+func TestEndpointsBehindGatewaysAreKeptApart(t *testing.T) {
+	c := exporting(v1alpha1.ClusterSpec{}, v1alpha1.ClusterSpec{})
+	c.Keep("b")
+	for _, gateways := range [][]v1alpha1.ClusterGateway{{{Address: "203.0.113.7", Port: 1}}, {{Address: "203.0.113.7", Port: 2}}, nil} {
+		spec := v1alpha1.ClusterSpec{Center: "a", Network: "office", Gateways: gateways}
+		changed := c.Apply(feed.IntentID, batch(object(kindCluster, "a", &v1alpha1.Cluster{Spec: spec})))
+		s, _ := c.Service("orders.shop")
+		if a := s.Clusters[0]; len(changed) != 1 || len(a.Slices) > 0 || len(a.Remote) != len(gateways) || len(a.Gateways) != len(gateways) {
+			t.Errorf("with the gateways %v: %v changed, and cluster a is %+v", gateways, changed, a)
+		}
 	}
 }
 

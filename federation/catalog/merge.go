@@ -155,7 +155,7 @@ func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port) []Clust
 	for _, ex := range exports {
 		if last := len(out) - 1; last < 0 || out[last].Cluster != ex.source.cluster.name {
 			out = append(out, ClusterEndpoints{
-				Cluster: ex.source.cluster.name, Center: ex.center, Region: ex.region, Network: ex.bounds.network,
+				Cluster: ex.source.cluster.name, Center: ex.center, Region: ex.region, Network: ex.bounds.network, Gateways: ex.bounds.gateways,
 				Silent: ex.source.cluster.silent, Drained: c.intent.drained(ex.center), Slices: make([]*Slice, 0, len(ex.slices)),
 			})
 		}

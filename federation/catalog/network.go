@@ -21,8 +21,8 @@ func (c *Catalog) touchNetwork(before *string, touched changes) {
 	}
 }
 
-// SeenFrom is the service as callers in a network see it: clusters of other networks have no endpoints. It is s itself if there are
-// none. A catalog whose holder is in a cluster shows services so already.
+// SeenFrom is the service as callers in a network see it: clusters of other networks have at most Remote endpoints. It is s itself if there
+// are no such clusters. A catalog whose holder is in a cluster shows services so already.
 func (s *Service) SeenFrom(network string) *Service {
 	if !slices.ContainsFunc(s.Clusters, func(c ClusterEndpoints) bool { return c.Network != network }) {
 		return s
@@ -42,10 +42,13 @@ func (s *Service) SeenFrom(network string) *Service {
 	return &seen
 }
 
-// seenFrom takes the endpoints of clusters in other networks out of a list, which it changes.
+// seenFrom takes the endpoints of clusters in other networks out of their Slices. It changes the list.
 func seenFrom(clusters []ClusterEndpoints, network string) []ClusterEndpoints {
 	for i := range clusters {
 		if c := &clusters[i]; c.Network != network {
+			if len(c.Gateways) > 0 {
+				c.Remote = c.Slices
+			}
 			c.OtherNetwork, c.Slices = true, nil
 		}
 	}

@@ -54,9 +54,13 @@ type ClusterEndpoints struct {
 	Cluster, Center, Region string
 	// Network is the name of the cluster's network. It may be empty.
 	Network string
-	// OtherNetwork is true if callers are in another network and don't reach the cluster. It has no endpoints then, but
+	// OtherNetwork is true if callers are in another network and don't reach the cluster directly. It has no Slices then, but
 	// its ports count.
 	OtherNetwork bool
+	// Gateways are where callers in other networks reach the cluster.
+	Gateways []netip.AddrPort
+	// Remote takes the place of Slices if callers reach the cluster only through Gateways. They can't connect to these addresses.
+	Remote []*Slice
 	// Silent is true if the link to the cluster is lost. Its endpoints may be outdated, and are used only after all
 	// live ones.
 	Silent bool
@@ -116,7 +120,8 @@ func (c *ClusterEndpoints) AllReady() bool {
 func (c *ClusterEndpoints) equal(o *ClusterEndpoints) bool {
 	return c.Cluster == o.Cluster && c.Center == o.Center && c.Region == o.Region &&
 		c.Network == o.Network && c.OtherNetwork == o.OtherNetwork && c.Silent == o.Silent && c.Drained == o.Drained && c.Expired == o.Expired &&
-		slices.EqualFunc(c.Slices, o.Slices, (*Slice).equal)
+		slices.EqualFunc(c.Slices, o.Slices, (*Slice).equal) &&
+		slices.Equal(c.Gateways, o.Gateways) && slices.EqualFunc(c.Remote, o.Remote, (*Slice).equal)
 }
 
 func (c Conflict) equal(o Conflict) bool {

@@ -109,7 +109,7 @@ func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable ma
 			troubled(c, c.Status.Conditions, f.refused[c.Name], v1alpha1.ConditionPublishesAllowed,
 				v1alpha1.ReasonNotAllowed, v1alpha1.ReasonAllAllowed, "spec.allow has everything that it publishes"),
 			troubled(c, c.Status.Conditions, apart(lookup, c), v1alpha1.ConditionReachedByAll,
-				v1alpha1.ReasonOtherNetworks, v1alpha1.ReasonOneNetwork, "callers in all clusters can use its endpoints"))
+				v1alpha1.ReasonOtherNetworks, v1alpha1.ReasonReached, "all clusters are in its network, or it has gateways"))
 		if connected { // a disconnected agent's reports may be outdated
 			all = append(all, troubled(c, c.Status.Conditions, f.sources[c.Name], v1alpha1.ConditionSourcesRead,
 				v1alpha1.ReasonSourceFailed, v1alpha1.ReasonAllRead, "the agent reads all of its sources"))
@@ -146,14 +146,10 @@ func apart(declared interface {
 			others = append(others, o.Name)
 		}
 	}
-	if len(others) == 0 {
+	if len(others) == 0 || len(c.Spec.Gateways) > 0 {
 		return nil
 	}
-	why := "it has no spec.gateways"
-	if len(c.Spec.Gateways) > 0 {
-		why = "calls through spec.gateways are not supported"
-	}
-	return []string{fmt.Sprintf("callers in %s don't use its endpoints: they are in other networks, and %s", strings.Join(others, ", "), why)}
+	return []string{fmt.Sprintf("callers in %s don't use its endpoints: they are in other networks, and it has no spec.gateways", strings.Join(others, ", "))}
 }
 
 // Unreachable says why callers that follow a policy find no healthy endpoint.

@@ -74,11 +74,13 @@ func TestAClusterSaysWhoDoesNotReachIt(t *testing.T) {
 	for i, want := range []string{
 		"callers in c don't use its endpoints: they are in other networks, and it has no spec.gateways",
 		"callers in c don't use its endpoints: they are in other networks, and it has no spec.gateways",
-		"callers in a, b don't use its endpoints: they are in other networks, and calls through spec.gateways are not supported",
 	} {
 		if got := apart(estate, estate[i]); len(got) != 1 || got[0] != want {
 			t.Errorf("cluster %s: %q, want %q", estate[i].Name, got, want)
 		}
+	}
+	if got := apart(estate, estate[2]); got != nil {
+		t.Errorf("with gateways: %q", got)
 	}
 	if got := apart(estate[:2], estate[0]); got != nil {
 		t.Errorf("in an estate of one network: %q", got)

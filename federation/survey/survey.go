@@ -45,7 +45,7 @@ func Callers(declared v1alpha1.Lookup) (all []tiers.From) {
 		if !ok {
 			continue
 		}
-		from := tiers.From{Region: center.Spec.Region, Center: center.Name, Network: c.Spec.Network}
+		from := tiers.From{Region: center.Spec.Region, Center: center.Name, Network: c.Spec.Network, Gateways: true}
 		if !slices.Contains(all, from) {
 			all = append(all, from)
 		}

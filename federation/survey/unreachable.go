@@ -77,7 +77,7 @@ func Unserved(service *catalog.Service, callers []tiers.From) string {
 			strings.Join(slices.Sorted(maps.Keys(reached)), ", "))
 	}
 	if healthy := healthyIn(service); len(healthy) > 0 {
-		return fmt.Sprintf("%s: there are some in %s, but in another network: see spec.network of the Clusters", message,
+		return fmt.Sprintf("%s: there are some in %s, but in another network: see spec.network and spec.gateways of the Clusters", message,
 			strings.Join(healthy, ", "))
 	}
 	return message + ": no center has any: check the instances and their health checks"
@@ -93,7 +93,7 @@ func healthyIn(s *catalog.Service) (centers []string) {
 	anywhere.Policy = nil
 	for _, c := range s.Clusters {
 		anywhere.Clusters = []catalog.ClusterEndpoints{c}
-		if (tiers.From{}).Serves(&anywhere) && !slices.Contains(centers, c.Center) {
+		if (tiers.From{Gateways: true}).Serves(&anywhere) && !slices.Contains(centers, c.Center) {
 			centers = append(centers, c.Center)
 		}
 	}

@@ -18,6 +18,8 @@ type From struct {
 	Region, Center string
 	// Network is the callers' network, for those who ask for callers elsewhere: Service.SeenFrom takes it. Nothing here looks at it.
 	Network string
+	// Gateways is for callers that can reach clusters in other networks through their gateways.
+	Gateways bool
 	// OneFamily is for callers that may reach one IP family only, and take all endpoints alike. Of a cluster whose pods have two addresses
 	// each, they get those of the service's preferred family, so each pod counts once.
 	OneFamily bool
@@ -62,6 +64,9 @@ type Tier struct {
 type Cluster struct {
 	Name, Center, Region string
 	Endpoints            []catalog.Endpoint
+	// Gateways are set for a cluster in another network. Callers connect to them instead of the endpoints, which still decide about the
+	// cluster's health and weight.
+	Gateways []netip.AddrPort
 	// all counts the endpoints that aren't draining, ready those of them that are ready, and unhealthy the rest. Each
 	// endpoint counts as its weight divided by the mean weight in its cluster. So endpoints of different clusters can
 	// be compared, although their weights can't.
@@ -100,6 +105,9 @@ func (f From) Tiers(s *catalog.Service, port string) []*Tier {
 			clear(taken)
 		}
 		m := newCluster(c.ClusterEndpoints, port, f.families(s), taken, ready, f.Broken)
+		if f.Crosses(s, c.ClusterEndpoints, port) {
+			m = f.behindGateways(s, c.ClusterEndpoints, port, taken)
+		}
 		if len(m.Endpoints) == 0 {
 			continue
 		}

@@ -50,7 +50,7 @@ func (s *service) endpointsOf(m *member, export catalog.Export) (all []*endpoint
 		for e, ports := range slice.Whole() {
 			one := &endpoint{of: m, Endpoint: e, unit: slice.Unit(), names: names, ports: ports}
 			if export.Bounds != nil {
-				one.refused = export.Bounds.Unused(s.name, e.Address, m.Network)
+				one.refused = export.Bounds.Unused(s.name, e.Address)
 			}
 			one.judge(none && s.merged != nil)
 			all = append(all, one)

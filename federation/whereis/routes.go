@@ -1,6 +1,7 @@
 package whereis
 
 import (
+	"fmt"
 	"math"
 	"reflect"
 	"slices"
@@ -19,7 +20,7 @@ func (e *Estate) routes(s *catalog.Service) (all []answers.Route) {
 		for _, p := range s.Ports {
 			r := route(from, seen, p.GetName())
 			at := slices.IndexFunc(all[first:], func(o answers.Route) bool {
-				return o.Problem == r.Problem && reflect.DeepEqual(o.Tiers, r.Tiers)
+				return o.Problem == r.Problem && reflect.DeepEqual(o.Tiers, r.Tiers) && slices.Equal(o.OtherNetworks, r.OtherNetworks)
 			})
 			if at < 0 {
 				all = append(all, r)
@@ -34,7 +35,7 @@ func (e *Estate) routes(s *catalog.Service) (all []answers.Route) {
 func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 	r := answers.Route{Center: from.Center, Region: from.Region, Network: from.Network, Ports: []string{port}}
 	for _, c := range s.Clusters {
-		if c.OtherNetwork {
+		if c.OtherNetwork && !from.Crosses(s, &c, port) {
 			r.OtherNetworks = append(r.OtherNetworks, c.Cluster)
 		}
 	}
@@ -53,6 +54,7 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 				if usable > 0 {
 					tier.Targets = append(tier.Targets, answers.Target{
 						Cluster: c.Name, Center: c.Center, Endpoints: usable, Percent: percent(share.Load * c.Usable(state) / whole),
+						ThroughGateways: len(c.Gateways) > 0,
 					})
 				}
 			}
@@ -66,6 +68,27 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 		r.Problem = "no endpoint is ready, so calls go to those that are not"
 	}
 	return r
+}
+
+// fromOtherNetworks says how callers in other networks reach the endpoints of a service in a cluster.
+func fromOtherNetworks(s *catalog.Service, c catalog.ClusterEndpoints) string {
+	var closed []string
+	for _, p := range s.Ports {
+		if !tiers.GatewaysCarry(p) {
+			closed = append(closed, p.GetName())
+		}
+	}
+	switch {
+	case len(c.Gateways) == 0:
+		return "callers in other networks don't reach it: it has no gateways"
+	case len(closed) == len(s.Ports):
+		return "callers in other networks don't reach it: gateways carry only ports that are declared as HTTP or gRPC"
+	}
+	text := fmt.Sprintf("from other networks, only Envoy and gRPC clients reach it, through the gateways %v", c.Gateways)
+	if len(closed) > 0 {
+		text += ", but not at ports that aren't declared as HTTP or gRPC: " + strings.Join(closed, ", ")
+	}
+	return text
 }
 
 // percent rounds to a tenth.

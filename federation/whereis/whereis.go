@@ -211,11 +211,7 @@ func (e *Estate) member(name string, merged *catalog.Service, export catalog.Exp
 		why = append(why, "center "+c.Center+" is drained: its endpoints are used after all others")
 	}
 	if slices.ContainsFunc(e.callers, func(from tiers.From) bool { return from.Network != c.Network }) {
-		gateways := "it has no gateways"
-		if declared := e.clusters[c.Cluster]; declared != nil && len(declared.Spec.Gateways) > 0 {
-			gateways = "calls through its gateways are not supported"
-		}
-		why = append(why, "callers in other networks don't reach it: "+gateways)
+		why = append(why, fromOtherNetworks(merged, c))
 	}
 	m.Why = strings.Join(why, "; ")
 	return m

@@ -194,6 +194,24 @@ func TestRoutesSayWhereCallersOfEachCenterAreSent(t *testing.T) {
 	}
 }
 
+func TestAnswersSayWhoGoesThroughGateways(t *testing.T) {
+	for protocol, crosses := range map[modelpb.Protocol]bool{modelpb.Protocol_PROTOCOL_GRPC: true, modelpb.Protocol_PROTOCOL_TCP: false} {
+		w := newWorld(t)
+		w.exportsPort("a", "orders", 1, &modelpb.Port{Name: "main", Number: 9000, Protocol: protocol}, at("10.0.0.1", ready))
+		spec := &w.cluster("a").Spec
+		spec.Network, spec.Gateways = "office", []v1alpha1.ClusterGateway{{Address: "203.0.113.7", Port: 15080}}
+		s := ask(t, w, "")
+		own, other := s.Routes[0], s.Routes[1]
+		through := len(other.Tiers) == 1 && other.Tiers[0].Targets[0].ThroughGateways
+		if own.Tiers[0].Targets[0].ThroughGateways || through != crosses || (len(other.OtherNetworks) == 0) != crosses {
+			t.Errorf("%s: got the routes %+v", protocol, s.Routes)
+		}
+		if why := s.Exports[0].Why; strings.Contains(why, "203.0.113.7:15080") != crosses {
+			t.Errorf("%s: got %q", protocol, why)
+		}
+	}
+}
+
 func TestOwnersOfShardsTakeThePlaceOfRoutes(t *testing.T) {
 	w := newWorld(t)
 	w.exports("a", "orders", 1, at("10.0.0.1", ready))

@@ -44,7 +44,17 @@ func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), append(errs, keysErrs...).ToAggregate()}); err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
-	file := envoy.file(tree{"program": "gateway", "listeners": []string{listener}}, clusters...)
+	file := envoy.gatewayFile("gateway", listener, clusters...)
+	all := envoy.secrets()
+	if !c.Plaintext {
+		all[publicSecret] = keyPair(c.TLSCert, c.TLSKey)
+	}
+	return encodeAll(file, all)
+}
+
+// gatewayFile returns the bootstrap of an Envoy with one listener, to which other machines connect.
+func (c EnvoyConfig) gatewayFile(program, listener string, clusters ...tree) tree {
+	file := c.file(tree{"program": program, "listeners": []string{listener}}, clusters...)
 	file["overload_manager"] = tree{"resource_monitors": []tree{{
 		"name": "envoy.resource_monitors.global_downstream_max_connections",
 		"typed_config": tree{
@@ -53,23 +63,25 @@ func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error
 		},
 	}}}
 	file["admin"] = tree{"address": socket(c.Admin), "ignore_global_conn_limit": true}
-	all := envoy.secrets()
-	if !c.Plaintext {
-		all[publicSecret] = keyPair(c.TLSCert, c.TLSKey)
+	return file
+}
+
+// openAddress parses the address of a gateway, and checks that of its admin page.
+func openAddress(listen, adminPage string) (netip.AddrPort, field.ErrorList) {
+	admin, errs := loopback(field.NewPath("admin"), adminPage)
+	at, err := netip.ParseAddrPort(listen)
+	switch {
+	case err != nil || at.Port() == 0 || at.Addr().Zone() != "":
+		errs = append(errs, field.Invalid(field.NewPath("listen"), listen, "must be an IP address with a port, as in 0.0.0.0:8443"))
+	case at == admin, at.Port() == admin.Port() && at.Addr().IsUnspecified():
+		errs = append(errs, field.Invalid(field.NewPath("admin"), adminPage, "must have another port than listen"))
 	}
-	return encodeAll(file, all)
+	return at, errs
 }
 
 // listener returns the name from which relays render the gateway's Listener.
 func (c GatewayConfig) listener(secretFile string) (string, field.ErrorList) {
-	admin, errs := loopback(field.NewPath("admin"), c.Admin)
-	at, err := netip.ParseAddrPort(c.Listen)
-	switch {
-	case err != nil || at.Port() == 0 || at.Addr().Zone() != "":
-		errs = append(errs, field.Invalid(field.NewPath("listen"), c.Listen, "must be an IP address with a port, as in 0.0.0.0:8443"))
-	case at == admin, at.Port() == admin.Port() && at.Addr().IsUnspecified():
-		errs = append(errs, field.Invalid(field.NewPath("admin"), c.Admin, "must have another port than listen"))
-	}
+	at, errs := openAddress(c.Listen, c.Admin)
 	query := url.Values{}
 	switch {
 	case c.Plaintext && c.TLSCert+c.TLSKey != "":

@@ -44,10 +44,10 @@ func cellName(service string, p *modelpb.Port, cell string) string {
 // other cells, because the ownership map decides where the calls for a shard may go.
 func renderCell(s *catalog.Service, cell *catalog.Cell, v View, b *builder) cellRendering {
 	out := cellRendering{cell: cell}
-	of := &catalog.Service{Name: s.Name, Clusters: cell.Clusters}
+	of := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters}
 	for _, p := range s.Ports {
 		all := v.from().Tiers(of, p.GetName())
-		r, err := assignment(cellName(s.Name, p, cell.Name), all, v)
+		r, err := assignment(cellName(s.Name, p, cell.Name), all, destination{s.Name, p, cell.Name}, v)
 		if err != nil {
 			b.err = err
 		}

@@ -18,12 +18,8 @@ import (
 // because gRPC drops localities without weight.
 const wholeLoad = 1_000_000
 
-// endpoints renders the endpoints that serve a port. If there are none, it renders an empty assignment.
-func endpoints(s *catalog.Service, port string, v View) (Resource, error) {
-	return assignment(s.Name+":"+port, v.from().Tiers(s, port), v)
-}
-
-func assignment(name string, all []*tiers.Tier, v View) (Resource, error) {
+// assignment renders the endpoints that serve a port. If there are none, it renders an empty assignment.
+func assignment(name string, all []*tiers.Tier, to destination, v View) (Resource, error) {
 	arranged, state := v.from().Arrange(all)
 	assignment := &endpointv3.ClusterLoadAssignment{ClusterName: name}
 	if v.Class == ClassMOSN {
@@ -35,7 +31,7 @@ func assignment(name string, all []*tiers.Tier, v View) (Resource, error) {
 			if v.broken.has(breakGaps) {
 				priority = share.Number
 			}
-			assignment.Endpoints = append(assignment.Endpoints, localities(share, uint32(priority), state)...)
+			assignment.Endpoints = append(assignment.Endpoints, v.localities(share, uint32(priority), state, to)...)
 		}
 	}
 	if v.broken.has(breakWeights) {
@@ -47,8 +43,8 @@ func assignment(name string, all []*tiers.Tier, v View) (Resource, error) {
 }
 
 // localities returns the endpoints of a tier's share that have the given state. There is one locality for each cluster and weight
-// of endpoints.
-func localities(share tiers.Share, priority uint32, state modelpb.EndpointState) []*endpointv3.LocalityLbEndpoints {
+// of endpoints. A cluster in another network is one locality, with its gateways and the weight of all its endpoints.
+func (v View) localities(share tiers.Share, priority uint32, state modelpb.EndpointState, to destination) []*endpointv3.LocalityLbEndpoints {
 	whole := share.Usable(state)
 	var out []*endpointv3.LocalityLbEndpoints
 	for _, m := range share.Clusters {
@@ -58,17 +54,24 @@ func localities(share tiers.Share, priority uint32, state modelpb.EndpointState)
 			if e.State != state {
 				continue
 			}
+			own := m.Capacity(e)
+			if len(m.Gateways) > 0 {
+				e.Weight = 1 // the gateways apply it
+			}
 			l := byWeight[e.Weight]
 			if l == nil {
 				l = &endpointv3.LocalityLbEndpoints{
-					Locality: &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m.Name, e.Weight)},
-					Priority: priority,
+					Locality:    &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m.Name, e.Weight)},
+					Priority:    priority,
+					LbEndpoints: v.gateways(m, to),
 				}
 				byWeight[e.Weight] = l
 				out = append(out, l)
 			}
-			l.LbEndpoints = append(l.LbEndpoints, lbEndpoint(e))
-			capacity[e.Weight] += m.Capacity(e)
+			if len(m.Gateways) == 0 {
+				l.LbEndpoints = append(l.LbEndpoints, lbEndpoint(e))
+			}
+			capacity[e.Weight] += own
 		}
 		for weight, l := range byWeight {
 			// The conversions keep the compiler from fusing the operations. Otherwise other processors would round differently.

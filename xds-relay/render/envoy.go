@@ -1,7 +1,6 @@
 package render
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
@@ -44,7 +43,7 @@ func scopes(s *catalog.Service, b *builder) {
 	for _, name := range names {
 		b.add(scope(name, portName(s.Name, usual)))
 		for _, p := range s.Ports {
-			b.add(scope(name+":"+strconv.FormatUint(uint64(p.GetNumber()), 10), portName(s.Name, p)))
+			b.add(scope(withNumber(name, p), portName(s.Name, p)))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	"google.golang.org/protobuf/proto"
@@ -58,6 +59,9 @@ func (c Class) Listeners(metadata map[string]any) ([]string, error) {
 }
 
 func (c Class) ownListener(name string) (Resource, error) {
+	if c == ClassNetworkGateway {
+		return networkListener(name)
+	}
 	if c == ClassGateway {
 		return gatewayListener(name)
 	}
@@ -90,7 +94,7 @@ func EgressListener(name string) (Resource, error) {
 
 // httpListener leads each request to the routes of the service that it names.
 func httpListener(name string, at netip.AddrPort) (Resource, error) {
-	filters, err := clientFilters()
+	filters, err := proxyFilters(&routerv3.Router{})
 	if err != nil {
 		return Resource{}, err
 	}

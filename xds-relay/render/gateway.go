@@ -17,7 +17,7 @@ import (
 // writes them into headers. Then the service's own routes apply, nearly as in an egress proxy. This file has the differences.
 
 const (
-	// headerService is the key of a gateway's scopes: first frontName, and then the name of a service.
+	// headerService is the key of a gateway's scopes: first frontName, and then the name of a service. Network gateways use it too.
 	headerService = "x-pentad-service"
 	// retryNamespace is where gatewayretry.lua names the cluster for the next attempt.
 	retryNamespace = "pentad.dev.retry"
@@ -41,7 +41,6 @@ func public(s *catalog.Service) (_ *catalog.Service, refused string) {
 // gatewayRoutes changes the routes of a port, which suit gRPC clients, for a gateway.
 func gatewayRoutes(config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port) error {
 	host := config.GetVirtualHosts()[0]
-	config.RequestHeadersToRemove = []string{headerService}
 	// The names of cells and units are internal.
 	config.ResponseHeadersToRemove = []string{HeaderCell, "x-pentad-unit", "x-pentad-unitization", "x-pentad-since"}
 	if err := envoyRoutes(host, s, p); err != nil || s.Units == nil {

@@ -13,17 +13,16 @@ import (
 	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
-	codecv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/upstream_codec/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -118,18 +117,23 @@ func gatewayListener(name string) (Resource, error) {
 	if err := errors.Join(filtersErr, unforgeErr, managerErr, socketErr); err != nil {
 		return Resource{}, err
 	}
+	return openListener(name, e.at, manager, &listenerv3.FilterChain{
+		TransportSocket: socket, TransportSocketConnectTimeout: durationpb.New(30 * time.Second),
+	})
+}
+
+// openListener renders a Listener for other machines. It adds the HttpConnectionManager to the chain.
+func openListener(name string, at netip.AddrPort, manager *anypb.Any, chain *listenerv3.FilterChain) (Resource, error) {
+	chain.Filters = []*listenerv3.Filter{
+		{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: manager}},
+	}
 	return encode(TypeListener, name, &listenerv3.Listener{
 		Name: name,
 		Address: &corev3.Address{Address: &corev3.Address_SocketAddress{SocketAddress: &corev3.SocketAddress{
-			Address: e.at.Addr().String(), PortSpecifier: &corev3.SocketAddress_PortValue{PortValue: uint32(e.at.Port())},
-			Ipv4Compat: e.at.Addr() == netip.IPv6Unspecified(),
+			Address: at.Addr().String(), PortSpecifier: &corev3.SocketAddress_PortValue{PortValue: uint32(at.Port())},
+			Ipv4Compat: at.Addr() == netip.IPv6Unspecified(),
 		}}},
-		FilterChains: []*listenerv3.FilterChain{{
-			TransportSocket: socket, TransportSocketConnectTimeout: durationpb.New(30 * time.Second),
-			Filters: []*listenerv3.Filter{
-				{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: manager}},
-			},
-		}},
+		FilterChains: []*listenerv3.FilterChain{chain},
 	})
 }
 
@@ -139,10 +143,14 @@ func withoutOurHeaders() *earlyv3.HeaderMutation {
 		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
 			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
 		}}},
-		{Action: &mutationv3.HeaderMutation_Append{Append: &corev3.HeaderValueOption{
-			Header: &corev3.HeaderValue{Key: headerService, Value: frontName}, AppendAction: overwrite,
-		}}},
+		addHeader(headerService, frontName, overwrite),
 	}}
+}
+
+func addHeader(name, value string, how corev3.HeaderValueOption_HeaderAppendAction) *mutationv3.HeaderMutation {
+	return &mutationv3.HeaderMutation{Action: &mutationv3.HeaderMutation_Append{Append: &corev3.HeaderValueOption{
+		Header: &corev3.HeaderValue{Key: name, Value: value}, AppendAction: how,
+	}}}
 }
 
 func (e entrance) filters() (all []*hcmv3.HttpFilter, err error) {
@@ -154,14 +162,12 @@ func (e entrance) filters() (all []*hcmv3.HttpFilter, err error) {
 	if e.jwks != "" {
 		all = append(all, named(filterTokens, e.tokens()))
 	}
-	all = append(all, named(filterFront, &luav3.Lua{}), named(filterFault, &faultv3.HTTPFault{}), named(filterRouter, &routerv3.Router{
+	all = append(all, named(filterFront, &luav3.Lua{}))
+	last, lastErr := proxyFilters(&routerv3.Router{
 		SuppressEnvoyHeaders: true,
-		UpstreamHttpFilters: []*hcmv3.HttpFilter{
-			named("pentad.retry", &luav3.Lua{DefaultSourceCode: inline(retryScript)}),
-			named("envoy.filters.http.upstream_codec", &codecv3.UpstreamCodec{}),
-		},
-	}))
-	return all, err
+		UpstreamHttpFilters:  []*hcmv3.HttpFilter{named("pentad.retry", &luav3.Lua{DefaultSourceCode: inline(retryScript)})},
+	})
+	return append(all, last...), errors.Join(err, lastErr)
 }
 
 // tokens verifies the signature and the lifetime of a bearer token, if the request has one. The claims go to metadata, which no caller

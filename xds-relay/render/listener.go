@@ -32,7 +32,7 @@ func inlineListener(name string, config *routev3.RouteConfiguration) (Resource, 
 }
 
 func apiListener(name string, hcm *hcmv3.HttpConnectionManager, needs ...Name) (Resource, error) {
-	filters, err := clientFilters()
+	filters, err := clientFilters(&routerv3.Router{})
 	if err != nil {
 		return Resource{}, err
 	}
@@ -49,12 +49,12 @@ func apiListener(name string, hcm *hcmv3.HttpConnectionManager, needs ...Name) (
 
 // clientFilters always includes the fault filter, without a fault. So a freeze changes only a route. A change of the Listener would
 // take longer, and would close connections in some data planes.
-func clientFilters() ([]*hcmv3.HttpFilter, error) {
+func clientFilters(routing *routerv3.Router) ([]*hcmv3.HttpFilter, error) {
 	fault, err := filter(filterFault, &faultv3.HTTPFault{})
 	if err != nil {
 		return nil, err
 	}
-	router, err := filter(filterRouter, &routerv3.Router{})
+	router, err := filter(filterRouter, routing)
 	if err != nil {
 		return nil, err
 	}

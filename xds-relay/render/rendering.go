@@ -40,6 +40,9 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 			return rendering{service: s, refused: refused}, nil
 		}
 	}
+	if v.Class == ClassNetworkGateway {
+		s = onlyIn(v.Cluster, s)
+	}
 	now := rendering{service: s}
 	same := likenessOf(before, s, v)
 	var errs [4]error

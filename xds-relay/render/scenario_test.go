@@ -28,6 +28,8 @@ type scenario struct {
 	// Policy is the ServicePolicy's spec without the service.
 	Policy  *v1alpha1.ServicePolicySpec `json:"policy"`
 	Exports []export                    `json:"exports"`
+	// Clusters replaces specs, by name. The relay is then in the cluster with the name of the view's center.
+	Clusters map[string]v1alpha1.ClusterSpec `json:"clusters"`
 	// Also lists other services to render.
 	Also []string `json:"also"`
 	// Unitizations contains the specs, and Ownership the maps, by name.
@@ -37,15 +39,15 @@ type scenario struct {
 }
 
 type scenarioView struct {
-	// Class is "envoy", "mosn", "gateway", or empty for gRPC.
+	// Class is "envoy", "mosn", "gateway", "network-gateway", or empty for gRPC.
 	Class  string `json:"class"`
 	Region string `json:"region"`
 	Center string `json:"center"`
 }
 
 func (s scenario) view() View {
-	v := View{Class: ClassGRPC, Region: s.View.Region, Center: s.View.Center}
-	for _, class := range []Class{ClassEnvoy, ClassMOSN, ClassGateway} {
+	v := View{Class: ClassGRPC, Region: s.View.Region, Center: s.View.Center, Cluster: s.View.Center}
+	for _, class := range []Class{ClassEnvoy, ClassMOSN, ClassGateway, ClassNetworkGateway} {
 		if s.View.Class == class.String() {
 			v.Class = class
 		}
@@ -65,6 +67,10 @@ func parseScenario(t testing.TB, text []byte) scenario {
 // enact creates the world that the scenario describes.
 func (s scenario) enact(t testing.TB) *world {
 	w := newWorld(t)
+	for name, spec := range s.Clusters {
+		w.catalog.Keep(s.View.Center)
+		w.declare("Cluster", name, &v1alpha1.Cluster{Spec: spec})
+	}
 	if s.Policy != nil {
 		p := *s.Policy
 		p.Service = s.Service

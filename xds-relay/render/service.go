@@ -51,7 +51,7 @@ func assignments(s *catalog.Service, v View) ([]Resource, error) {
 		if v.broken.has(breakSilence) && len(v.from().Tiers(s, p.GetName())) == 0 {
 			continue
 		}
-		b.add(endpoints(s, p.GetName(), v))
+		b.add(assignment(portName(s.Name, p), v.from().Tiers(s, p.GetName()), destination{s.Name, p, ""}, v))
 	}
 	return b.done(s)
 }
@@ -95,6 +95,9 @@ func listeners(s *catalog.Service, v View) ([]Resource, error) {
 			b.add(scope(s.Name, portName(s.Name, p)))
 		}
 		return b.done(s)
+	case ClassNetworkGateway:
+		carriedScopes(s, &b)
+		return b.done(s)
 	case ClassMOSN: // its bootstrap names the routes
 		return nil, nil
 	}
@@ -102,7 +105,7 @@ func listeners(s *catalog.Service, v View) ([]Resource, error) {
 		if i == 0 {
 			b.add(listener(s.Name, portName(s.Name, p)))
 		}
-		b.add(listener(s.Name+":"+strconv.FormatUint(uint64(p.GetNumber()), 10), portName(s.Name, p)))
+		b.add(listener(withNumber(s.Name, p), portName(s.Name, p)))
 	}
 	return b.done(s)
 }
@@ -115,6 +118,11 @@ func portsAlike(a, b *catalog.Service) bool {
 
 // portName returns the name of a port's route, cluster and endpoints. It is unique, because service names contain no colon.
 func portName(service string, p *modelpb.Port) string { return service + ":" + p.GetName() }
+
+// withNumber returns the name by which callers choose a port.
+func withNumber(host string, p *modelpb.Port) string {
+	return host + ":" + strconv.FormatUint(uint64(p.GetNumber()), 10)
+}
 
 // builder collects resources up to the first error.
 type builder struct {
@@ -153,7 +161,7 @@ func plainRoute(s *catalog.Service, p *modelpb.Port, v View, b *builder) {
 func (v View) addRoutes(b *builder, config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port, needs ...Name) {
 	host := config.GetVirtualHosts()[0]
 	switch v.Class {
-	case ClassEnvoy:
+	case ClassEnvoy, ClassNetworkGateway:
 		if mayBeRPC(p) {
 			b.add(genericRoutes(config, needs...))
 		}

@@ -23,6 +23,8 @@ const (
 	ClassMOSN
 	// ClassGateway contains Envoys that take requests from outside (gateway.go).
 	ClassGateway
+	// ClassNetworkGateway contains Envoys that take calls from other networks for one cluster (network.go).
+	ClassNetworkGateway
 )
 
 func (c Class) String() string {
@@ -35,18 +37,24 @@ func (c Class) String() string {
 		return "mosn"
 	case ClassGateway:
 		return "gateway"
+	case ClassNetworkGateway:
+		return "network-gateway"
 	}
 	return fmt.Sprintf("class(%d)", int(c))
 }
 
 // isEnvoy reports whether the data planes of a class are Envoys.
-func (c Class) isEnvoy() bool { return c == ClassEnvoy || c == ClassGateway }
+func (c Class) isEnvoy() bool {
+	return c == ClassEnvoy || c == ClassGateway || c == ClassNetworkGateway
+}
 
 // View is a set of data planes that get the same resources, because they have the same capabilities and are in the same place.
 type View struct {
 	Class Class
 	// Region and Center say where the data planes are. Failover starts from there.
 	Region, Center string
+	// Cluster is the cluster to which network gateways lead. Other classes ignore it.
+	Cluster string
 
 	// broken is a set of rules that a test breaks on purpose.
 	broken breakage
@@ -54,14 +62,15 @@ type View struct {
 
 // from returns the place of the data planes, which determines the order in which they prefer endpoints.
 func (v View) from() tiers.From {
-	return tiers.From{Region: v.Region, Center: v.Center, OneFamily: true, Broken: tiers.Breakage(v.broken)}
+	return tiers.From{Region: v.Region, Center: v.Center, OneFamily: true, Gateways: v.Class != ClassMOSN, Broken: tiers.Breakage(v.broken)}
 }
 
 // Validate returns an error for the first wrong field.
 func (v View) Validate() error {
 	switch {
-	case v.Class < ClassGRPC || v.Class > ClassGateway:
-		return fmt.Errorf("view.class: unsupported value %s: must be %s, %s, %s or %s", v.Class, ClassGRPC, ClassEnvoy, ClassMOSN, ClassGateway)
+	case v.Class < ClassGRPC || v.Class > ClassNetworkGateway:
+		return fmt.Errorf("view.class: unsupported value %s: must be %s, %s, %s, %s or %s", v.Class,
+			ClassGRPC, ClassEnvoy, ClassMOSN, ClassGateway, ClassNetworkGateway)
 	case v.Region == "":
 		return fmt.Errorf("view.region: required: the region of the data planes")
 	case v.Center == "":

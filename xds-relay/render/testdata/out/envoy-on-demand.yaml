@@ -16,6 +16,27 @@ resources:
         - name: envoy.filters.http.router
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
+            upstream_http_filters:
+            - name: pentad.destination
+              typed_config:
+                '@type': type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                mutations:
+                  request_mutations:
+                  - remove: x-pentad-service
+                  - append:
+                      append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                      header:
+                        key: x-pentad-service
+                        value: '%UPSTREAM_METADATA(pentad.dev:x-pentad-service)%'
+                  - remove: x-pentad-cell
+                  - append:
+                      append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                      header:
+                        key: x-pentad-cell
+                        value: '%UPSTREAM_METADATA(pentad.dev:x-pentad-cell)%'
+            - name: envoy.filters.http.upstream_codec
+              typed_config:
+                '@type': type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec
         local_reply_config:
           mappers:
           - body:

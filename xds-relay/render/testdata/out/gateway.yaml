@@ -101,8 +101,6 @@ resources:
       pentad.dev:
         since: "8"
   name: orders:http
-  request_headers_to_remove:
-  - x-pentad-service
   response_headers_to_remove:
   - x-pentad-cell
   - x-pentad-unit
@@ -347,6 +345,23 @@ resources:
                 '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
                 default_source_code:
                   inline_string: -- gatewayretry.lua
+            - name: pentad.destination
+              typed_config:
+                '@type': type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                mutations:
+                  request_mutations:
+                  - remove: x-pentad-service
+                  - append:
+                      append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                      header:
+                        key: x-pentad-service
+                        value: '%UPSTREAM_METADATA(pentad.dev:x-pentad-service)%'
+                  - remove: x-pentad-cell
+                  - append:
+                      append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                      header:
+                        key: x-pentad-cell
+                        value: '%UPSTREAM_METADATA(pentad.dev:x-pentad-cell)%'
             - name: envoy.filters.http.upstream_codec
               typed_config:
                 '@type': type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec
