@@ -3,6 +3,8 @@ package bootstrap_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -67,6 +69,18 @@ func TestABadMOSNConfigIsRefusedWithFieldAndValue(t *testing.T) {
 }
 
 // A port is refused with its place, or the configuration requests the routes that it names.
+func TestAPortIsAcceptedExactlyIfItsNumberIsFree(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 300 {
+		first, second := 65_533+random.IntN(5), 65_533+random.IntN(5)
+		c := mosnConfig()
+		c.Bolt, c.TCP = []string{fmt.Sprint(first, "=orders.shop:bolt")}, []string{fmt.Sprintf("%0*d=ledger:sql", random.IntN(8), second)}
+		if _, err := bootstrap.MOSN(c); (err == nil) != (first != second && max(first, second) <= 65_535) {
+			t.Fatalf("%q and %q: got %v", c.Bolt, c.TCP, err)
+		}
+	}
+}
+
 func FuzzPort(f *testing.F) {
 	for _, seed := range []string{"12200=orders.shop:bolt", "0=a:b", "65536=a:b", "1=a:b:c", `1=a":b`, "=", ""} {
 		f.Add(seed)
