@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-envoy bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated clean check-go
 
 help: ## show this list
@@ -68,7 +68,10 @@ planted: check-go ## run only the searches for planted bugs
 
 bench: check-go ## run the benchmarks; the results are ratios to a named peer or a lower bound, measured in the same run
 	@$(GO) test -run '^$$' -bench . -benchtime 1s -timeout 60m ./...
-	@$(MAKE) --no-print-directory bench-etcd
+	@$(MAKE) --no-print-directory bench-envoy bench-etcd
+
+bench-envoy: check-go ## compare requests through Pentad's listeners with a plain route of the same Envoy
+	@tools/e2e-dataplanes.sh -run '^$$' -bench . -benchtime 20000x
 
 BENCHFLAGS ?=
 bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, built from its module (BENCHFLAGS=-h lists flags)
@@ -124,7 +127,7 @@ soak: build ## run many hours of tests before a release: long explorations, simu
 	@$(MAKE) --no-print-directory sim-planted
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory fuzz FUZZTIME=10m
 	@$(MAKE) --no-print-directory e2e
-	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters
+	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters e2e-dataplanes
 	@$(MAKE) --no-print-directory e2e-mosn
 	@$(MAKE) --no-print-directory drill-planted
 
