@@ -123,7 +123,15 @@ func rulesOf(declared []catalog.Rules) *permitpb.RulesResponse {
 			r.Overrides[o.Key] = uint32(o.Shard)
 		}
 		for _, s := range d.Services {
-			r.Services = append(r.Services, &permitpb.Service{Name: s.Name, Reads: s.Reads})
+			service := &permitpb.Service{Name: s.Name}
+			for _, read := range s.Reads {
+				if v1alpha1.IsHTTPRead(read) {
+					service.HttpReads = append(service.HttpReads, read)
+				} else {
+					service.Reads = append(service.Reads, read)
+				}
+			}
+			r.Services = append(r.Services, service)
 		}
 		out.Rules = append(out.Rules, r)
 	}

@@ -80,6 +80,15 @@ func validateRange(path *field.Path, r ShardRange, shards int32) field.ErrorList
 // pathForm is a gRPC path with a method, or with * for all of a service.
 var pathForm = regexp.MustCompile(`^/[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*/([A-Za-z_][A-Za-z0-9_]*|\*)$`)
 
+var httpReadForm = regexp.MustCompile(`^(GET|OPTIONS|POST|WEBSOCKET) /((\*|\.?[\w~:@-][\w.~:@-]*)(/|$))*(\*\*)?$`)
+
+// IsHTTPRead reports whether an entry in the reads of a service is valid and for HTTP.
+func IsHTTPRead(entry string) bool { return len(entry) <= 256 && httpReadForm.MatchString(entry) }
+
+func hasHTTPReads(o Object) bool {
+	return slices.ContainsFunc(o.(*Unitization).Spec.Services, func(s ServiceBinding) bool { return slices.ContainsFunc(s.Reads, IsHTTPRead) })
+}
+
 func validateServices(path *field.Path, spec *UnitizationSpec) field.ErrorList {
 	if len(spec.Services) > MaxServices {
 		return field.ErrorList{field.TooMany(path, len(spec.Services), MaxServices)}
@@ -112,9 +121,10 @@ func validateReads(path *field.Path, reads []string) field.ErrorList {
 	var errs field.ErrorList
 	seen := map[string]bool{}
 	for i, read := range reads {
-		if !pathForm.MatchString(read) || len(read) > maxURL {
+		if !pathForm.MatchString(read) && !IsHTTPRead(read) || len(read) > maxURL {
 			errs = append(errs, field.Invalid(path.Index(i), read,
-				"must be a gRPC path, /package.Service/Method, or /package.Service/* for all methods"))
+				"must be a gRPC path, /package.Service/Method, or /package.Service/* for all methods; or GET, OPTIONS, POST or WEBSOCKET and "+
+					"a path of letters, digits and _.~:@-, with * for a segment and a last ** for any rest, in at most 256 bytes, as in GET /orders/*"))
 		} else if seen[read] {
 			errs = append(errs, duplicate(path.Index(i), read, "once is enough"))
 		}

@@ -19,6 +19,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.gateway", func(o Object) bool { return o.(*ServicePolicy).Spec.Gateway != nil }},
 	},
 	KindUnitization: {
+		{4, "spec.services[].reads: HTTP", hasHTTPReads},
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
 	},
 	KindSwitchover: {

@@ -49,7 +49,8 @@ type UnitizationSpec struct {
 	// +optional
 	// +default="Stop"
 	Isolation Isolation `json:"isolation,omitempty"`
-	// guard says that the workloads have guards, either in the SDK or beside the inbound proxy.
+	// guard says that the workloads have guards, either in the SDK or beside the inbound proxy. Guards know only HTTP and gRPC: units
+	// that take writes over other protocols need a Store with holdsPermit.
 	// +optional
 	Guard bool `json:"guard,omitempty"`
 	// permit sets the lifetime of permits.
@@ -156,7 +157,8 @@ type ServiceBinding struct {
 	// +default="Sharded"
 	Type UnitType `json:"type,omitempty"`
 	// reads lists the methods that change nothing, as gRPC paths: /package.Service/Method, or /package.Service/* for all methods of a
-	// service. All other methods count as writes.
+	// service. For HTTP, an entry is GET, OPTIONS, POST or WEBSOCKET and a path, as in GET /api/v1/orders/*. There, * is one segment, and a
+	// last ** is any rest. Everything else counts as a write.
 	// +optional
 	// +listType=set
 	Reads []string `json:"reads,omitempty"`

@@ -225,3 +225,12 @@ func TestValidateServices(t *testing.T) {
 		t.Run(name, func(t *testing.T) { expect(t, Validate(c.object), c.want...) })
 	}
 }
+
+func TestReadsOfHTTPNeedALevel(t *testing.T) {
+	for read, want := range map[string]bool{"GET /api/v1/orders/*": true, "/shop.Orders/Get": false} {
+		u := &Unitization{Spec: UnitizationSpec{Services: []ServiceBinding{{Reads: []string{read}}}}}
+		if level, _ := LevelOf(u); (level == 4) != want || len(validateReads(nil, []string{read})) > 0 {
+			t.Errorf("%s is refused, or needs level %d", read, level)
+		}
+	}
+}

@@ -157,6 +157,8 @@ func TestMOSNRoutesHTTPRequestsByShard(t *testing.T) {
 		{path: "/create", headers: shard("25"), status: 200},
 		{path: "/create", headers: shard("24"), status: 409},
 		{path: "/shop.Catalog/List", headers: shard("24"), status: 200}, // a read
+		{path: "/orders/7?full", headers: shard("24"), status: 200},
+		{path: "/orders/7/cancel", headers: shard("24"), status: 409},
 		{path: "/create", headers: shard("100"), status: 400},
 		{path: "/create", status: 400},
 		{path: "/create", headers: map[string]string{"x-pentad-cell": "rz01.hz-a"}, status: 200},

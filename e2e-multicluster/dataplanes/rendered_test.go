@@ -67,6 +67,8 @@ func TestEnvoyRoutesCallsByWhatRelaysRender(t *testing.T) {
 			{host: "orders", path: "/create", headers: shard("99"), status: 200, answer: "127.3.0.1"},
 			{host: "orders", path: "/create", headers: shard("24"), status: 409, answer: "FROZEN"},
 			{host: "orders", path: "/shop.Catalog/List", headers: shard("24"), status: 200, answer: "127.1.0.1"}, // a read
+			{host: "orders", path: "/orders/7?full", headers: shard("24"), status: 200, answer: "127.1.0.1"},
+			{host: "orders", path: "/orders/7/cancel", headers: shard("24"), status: 409, answer: "FROZEN"},
 			{host: "orders", path: "/create", headers: shard("100"), status: 400, answer: "BAD_SHARD"},
 			{host: "orders", path: "/create", status: 400, answer: "BAD_SHARD"},
 			{host: "orders", path: "/create", headers: map[string]string{"x-pentad-cell": "rz03.sz-a"}, status: 200, answer: "127.5.0.1"},

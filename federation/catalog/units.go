@@ -14,7 +14,7 @@ type Units struct {
 	Unitization string
 	// Type is the type of the binding: Sharded or Global.
 	Type v1alpha1.UnitType
-	// Reads holds the methods that change nothing, as declared: /package.Service/Method or /package.Service/*.
+	// Reads holds the methods that change nothing, as declared: /package.Service/Method, /package.Service/*, or like GET /orders/*.
 	Reads []string
 	// Shards is the number of shards. If there is only one, callers don't name it.
 	Shards int

@@ -24,6 +24,8 @@ type Decision struct {
 
 	guard *Guard
 	count *count
+	// keep says that the write is admitted with isolation Keep.
+	keep bool
 	// detail explains the reason.
 	detail string
 }
@@ -33,7 +35,15 @@ type Decision struct {
 func (g *Guard) Check(method string, shards []string) (d Decision) {
 	s := g.state.Load()
 	g.decide(&d, s, s.methods.Read(method) || g.cfg.broken.has(brokenUndeclaredReads), shards)
+	d.accept()
 	return d
+}
+
+// accept adds an admitted write to the load of its shard.
+func (d *Decision) accept() {
+	if d.count != nil {
+		d.count.accepted.Add(1)
+	}
 }
 
 // Release ends a write.
@@ -99,7 +109,7 @@ func (g *Guard) admit(d *Decision, s *state) {
 	c.flight.Add(1)
 	if again := g.state.Load(); again != s && !g.cfg.broken.has(brokenCountsAfterCheck) {
 		s, m = again, again.own
-		if m == nil || &m.counts[shard] != c {
+		if m == nil || shard >= len(m.counts) || &m.counts[shard] != c {
 			g.release(c, shard)
 			d.Reason, d.detail = NoPermit, "the service is moving to another unitization"
 			return
@@ -116,9 +126,8 @@ func (g *Guard) admit(d *Decision, s *state) {
 		g.refuse(d, s, sp)
 		return
 	}
-	c.accepted.Add(1)
 	d.pass(sp, left)
-	d.guard, d.count = g, c
+	d.guard, d.count, d.keep = g, c, m.keep
 }
 
 func (d *Decision) pass(sp *span, left time.Duration) {
@@ -139,7 +148,7 @@ func (g *Guard) release(c *count, shard int) {
 		return
 	}
 	s := g.state.Load()
-	if g.closing.Load() && s.own != nil && s.own.spans[s.own.index[shard]].left {
+	if g.closing.Load() && s.own != nil && shard < len(s.own.index) && s.own.spans[s.own.index[shard]].left {
 		g.wake()
 	}
 	if s.draining {

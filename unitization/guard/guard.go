@@ -107,6 +107,8 @@ type Guard struct {
 	mu sync.Mutex
 	// tables contains the routing rules. It is nil before the first ones.
 	tables *route.Tables
+	// newRules is closed and replaced when tables changes.
+	newRules chan struct{}
 	// reported contains the freezes in the last request.
 	reported []uint64
 	// doors contains the ranges that were reported to Observer as open.
@@ -145,7 +147,7 @@ func New(cfg Config) (*Guard, error) {
 	cfg.Log = cfg.Log.With("cluster", cfg.Cluster, "center", cfg.Center, "cell", strings.Join(cfg.Cells, " "))
 	cfg.Cells = slices.Clone(cfg.Cells)
 	g := &Guard{cfg: cfg, wakes: make(chan struct{}, 1), idle: make(chan struct{}, 1), doors: map[door]bool{},
-		ending: time.NewTimer(time.Hour)}
+		ending: time.NewTimer(time.Hour), newRules: make(chan struct{})}
 	g.state.Store(&state{})
 	var err error
 	g.client, err = stream.NewClient(stream.ClientConfig{
@@ -255,7 +257,8 @@ func (g *Guard) takeRules(r *permitpb.RulesResponse) {
 	if tables == g.tables {
 		return
 	}
-	g.tables = tables
+	close(g.newRules)
+	g.tables, g.newRules = tables, make(chan struct{})
 	s := *g.state.Load()
 	s.methods = nil
 	g.replace(&s)

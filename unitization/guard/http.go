@@ -15,17 +15,20 @@ const (
 	headerUnit        = "x-pentad-unit"
 )
 
-// Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadHTTP decides which requests are reads.
+// Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest decides which requests are reads.
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
 // invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own.
 func (g *Guard) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := g.state.Load()
 		var d Decision
-		g.decide(&d, s, s.methods.ReadHTTP(r.Method, r.URL.Path, r.Header.Get("Content-Type")), r.Header.Values(HeaderShard))
+		g.decide(&d, s, s.methods.ReadRequest(r.Method, r.URL.RequestURI(), r.Header.Values), r.Header.Values(HeaderShard))
+		d.accept()
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {
-			refusal.writeHTTP(w)
+			code, body := refusal.HTTP(w.Header())
+			w.WriteHeader(code)
+			_, _ = w.Write(body) // if the connection is gone, the error has no receiver
 			return
 		}
 		defer d.Release()
@@ -34,8 +37,8 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 	})
 }
 
-func (r *Refusal) writeHTTP(w http.ResponseWriter) {
-	h := w.Header()
+// HTTP sets the headers of the refusal as an HTTP response, and returns its status and body.
+func (r *Refusal) HTTP(h http.Header) (code int, body []byte) {
 	for name, value := range map[string]string{
 		headerReason: string(r.Reason), headerUnitization: r.Unitization, headerUnit: r.Unit, HeaderCell: r.Cell,
 	} {
@@ -50,18 +53,17 @@ func (r *Refusal) writeHTTP(w http.ResponseWriter) {
 		h.Set(headerSince, strconv.FormatUint(r.Since, 10))
 	}
 	h.Set("Content-Type", "application/json")
-	code := http.StatusConflict
+	code = http.StatusConflict
 	switch r.Reason {
 	case WrongCell:
 		code = http.StatusMisdirectedRequest
 	case BadShard:
 		code = http.StatusBadRequest
 	}
-	w.WriteHeader(code)
-	// If the connection is gone, the error has no receiver.
-	_ = json.NewEncoder(w).Encode(map[string]any{
+	body, _ = json.Marshal(map[string]any{ // strings can always be encoded
 		"error": map[string]any{"status": "FAILED_PRECONDITION", "reason": r.Reason, "message": r.Error()},
 	})
+	return code, append(body, '\n')
 }
 
 // refusalOfHTTP finds a guard's refusal in a response.
@@ -110,7 +112,7 @@ func (t *roundTripper) RoundTrip(in *http.Request) (*http.Response, error) {
 		return t.base.RoundTrip(in)
 	}
 	methods := table.Methods(t.client.cfg.Service)
-	read := methods.ReadHTTP(in.Method, in.URL.Path, in.Header.Get("Content-Type"))
+	read := methods.ReadRequest(in.Method, in.URL.RequestURI(), in.Header.Values)
 	shard, err := stamp(table, in.Header.Values(table.Header()), read)
 	if err != nil {
 		return nil, closing(in, err)

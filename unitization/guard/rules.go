@@ -3,6 +3,7 @@ package guard
 import (
 	"log/slog"
 	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -29,7 +30,7 @@ func rulesOf(r *permitpb.RulesResponse) []route.Rules {
 			out.Overrides[key] = int(shard)
 		}
 		for _, s := range in.GetServices() {
-			out.Services = append(out.Services, route.Service{Name: s.GetName(), Reads: s.GetReads()})
+			out.Services = append(out.Services, route.Service{Name: s.GetName(), Reads: slices.Concat(s.GetReads(), s.GetHttpReads())})
 		}
 		all = append(all, out)
 	}

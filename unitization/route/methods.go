@@ -2,6 +2,7 @@ package route
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -9,21 +10,27 @@ import (
 type Methods struct {
 	exact    map[string]struct{}
 	services map[string]struct{}
+	http     []HTTPRead
+	entries  []string
 }
 
-// MethodError reports an entry that is neither a method nor all methods of a service.
+// MethodError reports an entry that has none of the forms of CompileMethods.
 type MethodError struct{ Entry string }
 
 func (e *MethodError) Error() string {
-	return fmt.Sprintf("reads: %q: must be /package.Service/Method, or /package.Service/* for all methods of a service",
+	return fmt.Sprintf("reads: %q: must be /package.Service/Method, /package.Service/* for all methods of a service, or like GET /orders/*",
 		e.Entry)
 }
 
-// CompileMethods takes the methods that only read: /package.Service/Method, or /package.Service/* for all methods of a service. It
-// fails with a *MethodError.
+// CompileMethods takes the methods that only read: /package.Service/Method, /package.Service/* for all methods of a service, or an
+// HTTPRead. It fails with a *MethodError.
 func CompileMethods(reads []string) (*Methods, error) {
-	m := &Methods{exact: map[string]struct{}{}, services: map[string]struct{}{}}
+	m := &Methods{exact: map[string]struct{}{}, services: map[string]struct{}{}, entries: slices.Clone(reads)}
 	for _, entry := range reads {
+		if read, ok := ParseHTTPRead(entry); ok {
+			m.http = append(m.http, read)
+			continue
+		}
 		service, method, ok := splitPath(entry)
 		switch {
 		case !ok || strings.ContainsAny(service, "* ") || strings.Contains(entry, "//"):
@@ -37,6 +44,14 @@ func CompileMethods(reads []string) (*Methods, error) {
 		}
 	}
 	return m, nil
+}
+
+// Entries returns the entries that were compiled.
+func (m *Methods) Entries() []string {
+	if m == nil {
+		return nil
+	}
+	return slices.Clone(m.entries)
 }
 
 // Read reports whether the gRPC path is declared as a read. Everything else is a write. In an entry, * stands for one segment of a
@@ -60,7 +75,7 @@ func (m *Methods) Read(path string) bool {
 }
 
 // ReadHTTP does the same for an HTTP request. The request is a read if its path is declared, and either its method is safe (RFC
-// 9110, 9.2.1) or it is a gRPC or gRPC-Web call.
+// 9110, 9.2.1) or it is a gRPC or gRPC-Web call. Only ReadRequest also knows the entries of HTTP.
 func (m *Methods) ReadHTTP(method, path, contentType string) bool {
 	switch method {
 	case "GET", "HEAD":

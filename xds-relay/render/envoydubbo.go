@@ -43,6 +43,9 @@ func genericRoutes(config *routev3.RouteConfiguration, needs ...Name) (Resource,
 	}
 	var list []*treev3.Matcher_MatcherList_FieldMatcher
 	for _, r := range routes[:len(routes)-1] {
+		if r.GetMatch().GetPathMatchPolicy() != nil {
+			continue // a read of HTTP
+		}
 		match, matchErr := genericMatch(r)
 		action, actionErr := genericAction(r, nil)
 		if err := errors.Join(matchErr, actionErr); err != nil {

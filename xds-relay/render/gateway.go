@@ -48,7 +48,7 @@ func gatewayRoutes(config *routev3.RouteConfiguration, s *catalog.Service, p *mo
 	}
 	retry := host.GetRetryPolicy()
 	retry.RetryOn += ",retriable-headers"
-	retry.RetriableHeaders = []*routev3.HeaderMatcher{{Name: HeaderCell, HeaderMatchSpecifier: &routev3.HeaderMatcher_PresentMatch{PresentMatch: true}}}
+	retry.RetriableHeaders = []*routev3.HeaderMatcher{presence(HeaderCell, true)}
 	retry.RefreshClusterOnRetry = true
 	retry.RetryPriority = nil // it would apply the priorities of one cluster to another
 	for _, r := range host.GetRoutes() {

@@ -40,7 +40,7 @@ func abort(every *faultv3.FaultAbort) (*anypb.Any, error) {
 func readPaths(reads []string) []*routev3.RouteMatch {
 	var out []*routev3.RouteMatch
 	for _, read := range slices.Compact(slices.Sorted(slices.Values(reads))) {
-		if _, err := route.CompileMethods([]string{read}); err != nil {
+		if _, err := route.CompileMethods([]string{read}); err != nil || read[0] != '/' {
 			continue
 		}
 		if service, all := strings.CutSuffix(read, "*"); all {
@@ -55,7 +55,7 @@ func readPaths(reads []string) []*routev3.RouteMatch {
 // refuses reports whether a route refuses its calls.
 func refuses(r *routev3.Route) bool { return r.GetTypedPerFilterConfig()[filterFault] != nil }
 
-// isRead reports whether a route is for declared read methods: all other routes match any path.
+// isRead reports whether a route is for declared read methods: all other routes match any path, or come from httpReads.
 func isRead(r *routev3.Route) bool {
 	return r.GetMatch().GetPath() != "" || r.GetMatch().GetPrefix() != ""
 }

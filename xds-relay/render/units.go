@@ -104,7 +104,11 @@ func (t *unitTable) routes() ([]*routev3.Route, string) {
 		}
 	}
 	reads, writes := t.spans(t.read), t.spans(t.write)
-	paths := readPaths(u.Reads)
+	paths, err := httpReads(u.Reads, t.view.Class)
+	if err != nil {
+		return nil, err.Error()
+	}
+	paths = append(paths, readPaths(u.Reads)...)
 	if n := len(out) + len(paths)*len(reads) + len(writes) + 1; n > maxRoutes && !broken.has(breakCap) {
 		return nil, fmt.Sprintf("%d routes, at most %d: %d ranges of shards for writes, and %d for each of %d read methods",
 			n, maxRoutes, len(writes), len(reads), len(paths))
@@ -213,7 +217,7 @@ func (t *unitTable) route(match *routev3.RouteMatch, header *routev3.HeaderMatch
 	action := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: w.cluster}}
 	setTimeout(action, t.service.Policy)
 	if header != nil {
-		match.Headers = []*routev3.HeaderMatcher{header}
+		match.Headers = append(match.Headers, header)
 	}
 	if shards := header.GetRangeMatch(); shards != nil && t.view.Class == ClassGRPC {
 		// gRPC Java includes the end in a range, which is the first shard of the next one (rule 17).

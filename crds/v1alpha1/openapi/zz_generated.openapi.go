@@ -5483,7 +5483,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServiceBinding(ref common.ReferenceCa
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "reads lists the methods that change nothing, as gRPC paths: /package.Service/Method, or /package.Service/* for all methods of a service. All other methods count as writes.",
+							Description: "reads lists the methods that change nothing, as gRPC paths: /package.Service/Method, or /package.Service/* for all methods of a service. For HTTP, an entry is GET, OPTIONS, POST or WEBSOCKET and a path, as in GET /api/v1/orders/*. There, * is one segment, and a last ** is any rest. Everything else counts as a write.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6800,7 +6800,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 					},
 					"guard": {
 						SchemaProps: spec.SchemaProps{
-							Description: "guard says that the workloads have guards, either in the SDK or beside the inbound proxy.",
+							Description: "guard says that the workloads have guards, either in the SDK or beside the inbound proxy. Guards know only HTTP and gRPC: units that take writes over other protocols need a Store with holdsPermit.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -997,7 +997,9 @@ type Service struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// reads lists the gRPC paths that only read: /package.Service/Method or /package.Service/*.
-	Reads         []string `protobuf:"bytes,2,rep,name=reads,proto3" json:"reads,omitempty"`
+	Reads []string `protobuf:"bytes,2,rep,name=reads,proto3" json:"reads,omitempty"`
+	// http_reads lists the reads of HTTP, as in GET /orders/*. If reads had one, older guards would ignore all rules.
+	HttpReads     []string `protobuf:"bytes,3,rep,name=http_reads,json=httpReads,proto3" json:"http_reads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1042,6 +1044,13 @@ func (x *Service) GetName() string {
 func (x *Service) GetReads() []string {
 	if x != nil {
 		return x.Reads
+	}
+	return nil
+}
+
+func (x *Service) GetHttpReads() []string {
+	if x != nil {
+		return x.HttpReads
 	}
 	return nil
 }
@@ -1111,10 +1120,12 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\bservices\x18\a \x03(\v2\x19.pentad.permit.v1.ServiceR\bservices\x1a<\n" +
 	"\x0eOverridesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"3\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"R\n" +
 	"\aService\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05reads\x18\x02 \x03(\tR\x05reads*h\n" +
+	"\x05reads\x18\x02 \x03(\tR\x05reads\x12\x1d\n" +
+	"\n" +
+	"http_reads\x18\x03 \x03(\tR\thttpReads*h\n" +
 	"\x06Holder\x12\x16\n" +
 	"\x12HOLDER_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fHOLDER_GUARD\x10\x01\x12\x10\n" +

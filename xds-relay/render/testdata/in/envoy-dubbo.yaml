@@ -16,7 +16,7 @@ unitizations:
       cells: [{center: hz-a}]
     services:
     - name: orders
-      reads: [/shop.Orders/get, /shop.Catalog/*]
+      reads: [GET /orders/*, /shop.Orders/get, /shop.Catalog/*]
 ownership:
   users:
     epoch: "8"

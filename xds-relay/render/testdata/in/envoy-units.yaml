@@ -43,7 +43,7 @@ unitizations:
       cells: [{center: sh-a}, {center: sh-b}, {center: sz-a, standby: true}]
     services:
     - name: orders
-      reads: [/shop.Orders/Get, /shop.Catalog/*]
+      reads: [GET /orders/*, /shop.Orders/Get, /shop.Catalog/*]
 ownership:
   users:
     epoch: "8"

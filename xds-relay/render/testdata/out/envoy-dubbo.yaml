@@ -265,6 +265,25 @@ resources:
         cluster: orders:rpc/rz01.hz-a
         timeout: 0s
     - match:
+        headers:
+        - name: :method
+          string_match:
+            safe_regex:
+              regex: GET|HEAD
+        - name: upgrade
+          present_match: false
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
+        path_match_policy:
+          name: envoy.path.match.uri_template.uri_template_matcher
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.path.match.uri_template.v3.UriTemplateMatchConfig
+            path_template: /orders/*
+      route:
+        cluster: orders:rpc/rz01.hz-a
+        timeout: 0s
+    - match:
         grpc: {}
         headers:
         - name: x-pentad-shard

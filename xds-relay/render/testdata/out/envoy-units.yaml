@@ -448,6 +448,45 @@ resources:
         timeout: 0s
     - match:
         headers:
+        - name: :method
+          string_match:
+            safe_regex:
+              regex: GET|HEAD
+        - name: upgrade
+          present_match: false
+        - name: x-pentad-shard
+          range_match:
+            end: "50"
+        path_match_policy:
+          name: envoy.path.match.uri_template.uri_template_matcher
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.path.match.uri_template.v3.UriTemplateMatchConfig
+            path_template: /orders/*
+      route:
+        cluster: orders:grpc/rz01.hz-a
+        timeout: 0s
+    - match:
+        headers:
+        - name: :method
+          string_match:
+            safe_regex:
+              regex: GET|HEAD
+        - name: upgrade
+          present_match: false
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
+            start: "50"
+        path_match_policy:
+          name: envoy.path.match.uri_template.uri_template_matcher
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.path.match.uri_template.v3.UriTemplateMatchConfig
+            path_template: /orders/*
+      route:
+        cluster: orders:grpc/rz03.sh-a
+        timeout: 0s
+    - match:
+        headers:
         - name: x-pentad-shard
           range_match:
             end: "50"

@@ -64,6 +64,34 @@ resources:
         timeout: 86400s
     - match:
         headers:
+        - exact_match: GET
+          name: :method
+        - name: x-pentad-shard
+          safe_regex_match:
+            regex: ^(?:[0-9]|[1-9]\d)$
+        safe_regex:
+          regex: ^/orders/[^/]+$
+      route:
+        cluster: orders:rpc/rz01.hz-a
+        retry_policy:
+          num_retries: 7
+        timeout: 86400s
+    - match:
+        headers:
+        - exact_match: HEAD
+          name: :method
+        - name: x-pentad-shard
+          safe_regex_match:
+            regex: ^(?:[0-9]|[1-9]\d)$
+        safe_regex:
+          regex: ^/orders/[^/]+$
+      route:
+        cluster: orders:rpc/rz01.hz-a
+        retry_policy:
+          num_retries: 7
+        timeout: 86400s
+    - match:
+        headers:
         - name: x-pentad-shard
           safe_regex_match:
             regex: ^(?:[0-9]|[1-9]\d)$
