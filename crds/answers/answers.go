@@ -52,6 +52,8 @@ const (
 	CallsRefused = "CallsRefused"
 	// NoHealthyEndpoint: callers find no endpoint that is ready.
 	NoHealthyEndpoint = "NoHealthyEndpoint"
+	// Unguarded: a port of a service with units is neither HTTP nor gRPC, and no store of a unit holds a permit in place of a guard.
+	Unguarded = "Unguarded"
 	// ClusterExpired, ClusterSilent: nothing is heard from a cluster that exports the service.
 	ClusterExpired = "ClusterExpired"
 	ClusterSilent  = "ClusterSilent"

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/survey"
 )
 
@@ -37,6 +39,7 @@ func (s *service) problems() (all []answers.Problem) {
 		for _, o := range owners(s.merged.Units) {
 			add(unserved(o))
 		}
+		add(answers.Unguarded, s.unguarded())
 	} else if s.merged != nil {
 		add(answers.NoHealthyEndpoint, survey.Unserved(s.merged, s.callers))
 	}
@@ -86,6 +89,34 @@ func unserved(o answers.Owner) (reason, message string) {
 		return answers.CallsRefused, fmt.Sprintf("unit %s: no cell takes the calls of %d shards", o.Unit, o.Shards)
 	}
 	return answers.NoHealthyEndpoint, fmt.Sprintf("unit %s: no endpoint is ready in %s, for the calls of %d shards", o.Unit, few(cells), o.Shards)
+}
+
+// unguarded names the ports that no guard can check, and the units that rely on guards alone.
+func (s *service) unguarded() string {
+	var ports, units []string
+	for _, p := range s.merged.Ports {
+		if model.HTTPVersion(p) == 0 {
+			ports = append(ports, fmt.Sprint(p.GetNumber()))
+		}
+	}
+	if ports == nil {
+		return ""
+	}
+	for u := range s.Declared.Unitizations() {
+		if u.Name != s.unitization || u.Spec.Isolation == v1alpha1.IsolationKeep {
+			continue
+		}
+		for _, unit := range u.Spec.Units {
+			if store, ok := s.Declared.Store(unit.Store); unit.Type.Owns() && (!ok || !store.Spec.HoldsPermit) {
+				units = append(units, unit.Name)
+			}
+		}
+	}
+	if units == nil {
+		return ""
+	}
+	return fmt.Sprintf("port %s: guards check only HTTP and gRPC: declare one of these protocols or, if it takes writes, give %s a Store with holdsPermit",
+		few(ports), few(units))
 }
 
 func (s *service) notExported() string {

@@ -239,6 +239,23 @@ func TestOwnersOfShardsTakeThePlaceOfRoutes(t *testing.T) {
 	}
 }
 
+func TestUnitsNeedAStoreWithAPermitForOtherProtocols(t *testing.T) {
+	for protocol, want := range map[string]bool{"dubbo": true, "grpc": false, "http": false} {
+		w := newWorld(t)
+		w.exportsPort("a", "orders", 1, &modelpb.Port{Name: "main", Number: 20880, AppProtocol: protocol}, at("10.0.0.1", ready))
+		w.stores = map[string]*v1alpha1.Store{"plain": {}, "holds": {Spec: v1alpha1.StoreSpec{HoldsPermit: true}}}
+		users := &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: v1alpha1.UnitizationSpec{
+			Shards: 100, Services: []v1alpha1.ServiceBinding{{Name: "orders"}},
+			Units: []v1alpha1.Unit{{Name: "u1"}, {Name: "u2", Store: "holds"}, {Name: "u3", Store: "plain"}},
+		}}
+		v1alpha1.DefaultUnitization(users)
+		w.units = append(w.units, users)
+		if got := fmt.Sprint(ask(t, w, "").Problems); strings.Contains(got, "give u1, u3 a Store with holdsPermit") != want {
+			t.Errorf("%s: got %s", protocol, got)
+		}
+	}
+}
+
 func TestPagesHaveEveryEndpointOnceAndTheWorstFirst(t *testing.T) {
 	w := newWorld(t)
 	var a, b []*modelpb.Endpoint

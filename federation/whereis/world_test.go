@@ -34,12 +34,16 @@ type world struct {
 	clusters []*v1alpha1.Cluster
 	policies []*v1alpha1.ServicePolicy
 	units    []*v1alpha1.Unitization
+	stores   map[string]*v1alpha1.Store
 }
 
 func (w *world) Centers() iter.Seq[*v1alpha1.Center]           { return slices.Values(w.centers) }
 func (w *world) Clusters() iter.Seq[*v1alpha1.Cluster]         { return slices.Values(w.clusters) }
 func (w *world) Policies() iter.Seq[*v1alpha1.ServicePolicy]   { return slices.Values(w.policies) }
 func (w *world) Unitizations() iter.Seq[*v1alpha1.Unitization] { return slices.Values(w.units) }
+func (w *world) Store(name string) (*v1alpha1.Store, bool) {
+	return w.stores[name], w.stores[name] != nil
+}
 func (w *world) Center(name string) (*v1alpha1.Center, bool) {
 	at := slices.IndexFunc(w.centers, func(c *v1alpha1.Center) bool { return c.Name == name })
 	if at < 0 {
