@@ -53,7 +53,7 @@ var walls = []wall{
 	{"xds-relay/bootstrap", nil},
 	{"xds-relay/upstreams", []string{"federation/feed", "federation/identity", "process", "xds-relay/serve"}},
 	{"agents", []string{"federation/feed", "federation/level", "federation/model", "federation/catalog", "federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process"}},
-	{"sidecar", []string{"agents/pods", "federation/feed", "federation/identity", "process", "xds-relay/render", "xds-relay/serve"}},
+	{"sidecar", []string{"agents/pods", "federation/feed", "federation/identity", "process", "unitization", "xds-relay/render", "xds-relay/serve"}},
 	{"client", []string{"crds"}},
 	{"dev", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev"}},
 	{"e2e-multicluster", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "ops/image/oci"}},

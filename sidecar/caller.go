@@ -31,17 +31,26 @@ func newCallers(plain credentials.TransportCredentials, users []uint32, log *slo
 	return &callers{TransportCredentials: plain, users: users, log: log, complaints: rate.NewLimiter(rate.Every(time.Minute), 5), refused: &atomic.Int32{}}
 }
 
-// ServerHandshake implements credentials.TransportCredentials.
-func (c *callers) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+// check returns an error, and logs it, if the user of a connection may not use the sidecar.
+func (c *callers) check(raw net.Conn) error {
 	user, err := userOf(raw)
 	if err == nil && slices.Contains(c.users, user) {
-		return c.TransportCredentials.ServerHandshake(raw)
+		return nil
 	}
 	if err == nil {
 		err = fmt.Errorf("user %d may not use this sidecar, only %v: add the number to users in its configuration", user, c.users)
 	}
 	if c.complaints.Allow() {
 		c.log.Warn("refused a caller at the socket", "error", err)
+	}
+	return err
+}
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (c *callers) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	err := c.check(raw)
+	if err == nil {
+		return c.TransportCredentials.ServerHandshake(raw)
 	}
 	if c.refused.Add(1) > maxRefused {
 		c.refused.Add(-1)

@@ -1,5 +1,5 @@
 // Package sidecar is a process beside one workload. It holds the workload's certificate, and gives xDS and certificates to the data
-// planes of that workload. See DESIGN.md.
+// planes of that workload. It can also guard its writes. See DESIGN.md.
 package sidecar
 
 import (
@@ -33,12 +33,16 @@ type Config struct {
 	Certificates identity.Files `json:"certificates,omitzero"`
 	// Pod lets the sidecar get the certificate of the pod that it runs in, and renew it. It replaces Certificates.
 	Pod *Pod `json:"pod,omitempty"`
+	// Guard is nil if the workload has no units, or its own guard.
+	Guard *Guard `json:"guard,omitempty"`
 }
 
 // Listen contains the addresses of a sidecar.
 type Listen struct {
-	// Socket is the absolute path of the Unix socket, for xDS and certificates.
+	// Socket is the absolute path of the Unix socket, for xDS, certificates and the guard.
 	Socket string `json:"socket"`
+	// Jobs is the absolute path of a Unix socket on which jobs request their shards over HTTP. It may be empty.
+	Jobs string `json:"jobs"`
 	// XDS is a loopback address for clients that can't use the socket. It may be empty.
 	XDS string `json:"xds"`
 	// Admin is host:port of the admin page. It may be empty.
@@ -60,7 +64,7 @@ type Pod struct {
 
 // Validate returns an error for each wrong field.
 func (c *Config) Validate() error {
-	errs := []error{process.Required("dataDir", c.DataDir), process.SocketPath("listen.socket", c.Listen.Socket)}
+	errs := []error{process.Required("dataDir", c.DataDir), process.SocketPath("listen.socket", c.Listen.Socket), c.Guard.validate(c.Listen)}
 	if len(c.Relays) == 0 || len(c.Relays) > maxRelays {
 		errs = append(errs, fmt.Errorf("relays: has %d relays: must name 1 to %d, nearest first", len(c.Relays), maxRelays))
 	}

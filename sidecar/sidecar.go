@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	extproc "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	secretv3 "github.com/envoyproxy/go-control-plane/envoy/service/secret/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
@@ -21,12 +22,16 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/xds-relay/serve"
 )
 
 // maxStreams limits the streams at the socket, and those at the loopback port. maxConnections limits the connections to that port, which
 // every user of the machine can open.
 const maxStreams, maxConnections = 500, 500
+
+// maxWrites limits the writes that wait for their response. Each has a stream.
+const maxWrites = 10_000
 
 // Sidecar is one sidecar process.
 type Sidecar struct {
@@ -39,7 +44,13 @@ type Sidecar struct {
 	relays    *relays
 	store     *store
 	secrets   *secrets
-	// socket serves xDS and SDS, and loopback xDS only.
+	callers   *callers
+	inbound   *inbound
+	// guard and jobs are nil without Config.Guard, and writes also without its WriteLimit.
+	guard  *guard.Guard
+	jobs   *jobs
+	writes *writes
+	// socket serves xDS, SDS and the guard, and loopback xDS only.
 	socket, loopback *grpc.Server
 	streams          atomic.Int32
 }
@@ -62,7 +73,7 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 		return nil, err
 	}
 	addresses := map[string]string{"socket": config.Listen.Socket}
-	for name, address := range map[string]string{"xds": config.Listen.XDS, "admin": config.Listen.Admin} {
+	for name, address := range map[string]string{"xds": config.Listen.XDS, "admin": config.Listen.Admin, "jobs": config.Listen.Jobs} {
 		if address != "" {
 			addresses[name] = address
 		}
@@ -77,6 +88,9 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 		return nil, err
 	}
 	if s.secrets, err = newSecrets(s.identity, log); err != nil {
+		return nil, err
+	}
+	if err = s.openGuard(); err != nil {
 		return nil, err
 	}
 	s.serveGRPC()
@@ -99,24 +113,30 @@ func (s *Sidecar) serveGRPC() {
 		users = []uint32{uint32(os.Getuid())}
 	}
 	xds := &streams{relays: s.relays, store: s.store}
-	s.socket = grpc.NewServer(append(append(serve.ServerOptions(), s.limit()),
-		identity.ServerOptions(newCallers(insecure.NewCredentials(), users, s.log))...)...)
+	s.callers = newCallers(insecure.NewCredentials(), users, s.log)
+	s.socket = grpc.NewServer(append(append(serve.ServerOptions(), s.limit()), identity.ServerOptions(s.callers)...)...)
 	secretv3.RegisterSecretDiscoveryServiceServer(s.socket, s.secrets)
-	s.loopback = grpc.NewServer(append(serve.ServerOptions(), s.limit())...)
-	for _, server := range []*grpc.Server{s.socket, s.loopback} {
-		serve.RegisterServices(server, xds)
+	if s.writes != nil {
+		extproc.RegisterExternalProcessorServer(s.socket, s.writes)
 	}
+	s.loopback = grpc.NewServer(append(serve.ServerOptions(), s.limit())...)
+	serve.RegisterServices(s.socket, socketStreams{xds, s.inbound})
+	serve.RegisterServices(s.loopback, xds)
 }
 
-// limit returns the option of a server that refuses streams above maxStreams.
+// limit returns the option of a server that refuses streams above maxStreams and maxWrites.
 func (s *Sidecar) limit() grpc.ServerOption {
-	var open atomic.Int32
-	return grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-		s.streams.Add(1)
-		defer s.streams.Add(-1)
+	var streams, writes atomic.Int32
+	return grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+		open, limit := &writes, int32(maxWrites)
+		if info.FullMethod != extproc.ExternalProcessor_Process_FullMethodName {
+			open, limit = &streams, maxStreams
+			s.streams.Add(1)
+			defer s.streams.Add(-1)
+		}
 		defer open.Add(-1)
-		if open.Add(1) > maxStreams {
-			return status.Errorf(codes.ResourceExhausted, "this sidecar has %d streams already, which is the limit", maxStreams)
+		if open.Add(1) > limit {
+			return status.Errorf(codes.ResourceExhausted, "this sidecar has %d streams already, which is the limit", limit)
 		}
 		return handler(server, stream)
 	})
@@ -135,13 +155,14 @@ type Status struct {
 	Streams int32 `json:"streams"`
 	// Stored is the number of stored resources, for each kind of program.
 	Stored map[string]int `json:"stored"`
+	Guard  *GuardStatus   `json:"guard,omitempty"`
 }
 
 func (s *Sidecar) status() any {
 	relay, err := s.relays.state()
 	now := Status{
 		Version: process.Version(), Identity: s.identity.ID().String(), Expires: s.identity.Expires(), Relay: relay, Streams: s.streams.Load(),
-		Stored: s.store.count(),
+		Stored: s.store.count(), Guard: s.guardStatus(),
 	}
 	if err != nil {
 		now.Problem = err.Error()
@@ -163,6 +184,19 @@ func (s *Sidecar) ready() error {
 // Run runs the sidecar until ctx ends, and returns when everything has stopped.
 func (s *Sidecar) Run(ctx context.Context) error {
 	defer s.close()
+	// The sockets stay open while the guard drains, so that it learns when writes and jobs end.
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return s.serve(serving) })
+	group.Go(func() error {
+		defer stop()
+		return s.holdPermit(ctx)
+	})
+	return group.Wait()
+}
+
+func (s *Sidecar) serve(ctx context.Context) error {
 	s.log.Info("sidecar started", "id", s.identity.ID().String(), "socket", s.config.Listen.Socket)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.identity.Run(ctx, s.log) })
@@ -171,6 +205,9 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	group.Go(func() error { return s.store.run(ctx) })
 	group.Go(func() error { return s.secrets.run(ctx) })
 	group.Go(func() error { return s.secrets.server.Run(ctx) })
+	if socket := s.listeners["jobs"]; socket != nil {
+		group.Go(func() error { return s.jobs.run(ctx, socket, s.callers.check) })
+	}
 	if admin := s.listeners["admin"]; admin != nil {
 		group.Go(func() error {
 			return process.Admin{Listener: admin, Metrics: s.metrics, Ready: s.ready, Status: s.status, Log: s.log}.Run(ctx)

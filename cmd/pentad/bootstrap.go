@@ -85,6 +85,10 @@ applications. They then call every service at the address in --listen, and name 
 A service over plain TCP needs a port of its own: --tcp 15432=ledger:postgres leads 127.0.0.1:15432 to the port postgres of the
 service ledger. So does a service over Dubbo: with --dubbo 20880=orders:dubbo, Envoy routes each call by its attachments.
 
+With --inbound 0.0.0.0:8080=127.0.0.1:8081 and --sidecar, Envoy also stands in front of an application that listens on 127.0.0.1:8081,
+and passes on only the writes that the sidecar's guard admits. This works for HTTP and gRPC. Units that take writes over other
+protocols need a Store with holdsPermit.
+
 With certificates, the command also writes two small files, certificate.json and authorities.json, into the folder in --secrets. They
 make Envoy read certificates again that were replaced. Relative paths begin in the folder in which Envoy starts.`,
 		Args: exactArgs(),
@@ -104,6 +108,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringVar(&config.Listen, "listen", "127.0.0.1:15001", "the loopback `address` at which applications call services")
 	flags.StringArrayVar(&config.TCP, "tcp", nil, "`PORT=SERVICE:PORT-NAME` for a service over plain TCP; may be repeated")
 	flags.StringArrayVar(&config.Dubbo, "dubbo", nil, "`PORT=SERVICE:PORT-NAME` for a service over Dubbo; may be repeated")
+	flags.StringArrayVar(&config.Inbound, "inbound", nil, "`PUBLIC=PRIVATE`: the addresses of Envoy and the application for a guarded port; may be repeated")
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")
 	return cmd

@@ -62,7 +62,7 @@ func startShop(e *estate) *shop {
 	s := &shop{estate: e}
 	s.declare()
 	s.startServices()
-	s.startGateway()
+	s.startGateway(s.site.Relays(s.callersIn)[1])
 	for _, path := range []string{"/", "/orders?uid=1", "/orders?uid=999", "/stock?id=1"} {
 		s.await(path, "200")
 	}
@@ -194,7 +194,7 @@ func (s *shop) issuePublic(name string) identity.Files {
 	return files
 }
 
-func (s *shop) startGateway() {
+func (s *shop) startGateway(relay string) {
 	verifier, signer, err := ed25519.GenerateKey(nil)
 	s.must(err)
 	login := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -205,7 +205,7 @@ func (s *shop) startGateway() {
 	loginCA := filepath.Join(folder, "login.crt")
 	s.must(os.WriteFile(loginCA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: login.Certificate().Raw}), 0o644))
 	s.signer, s.public = signer, s.issuePublic("first")
-	config := s.printBootstrap("gateway", "gateway-1", append(s.directly(s.site.Relays(s.callersIn)[1]), "--single-relay",
+	config := s.printBootstrap("gateway", "gateway-1", append(s.directly(relay), "--single-relay",
 		"--listen", free[0], "--admin", free[1], "--secrets", folder, "--tls-cert", s.public.Cert, "--tls-key", s.public.Key,
 		"--jwks", login.URL+"/keys", "--jwks-ca", loginCA)...)
 	s.gateway = startEnvoy(s.T, "the gateway", free[0], free[1], "delta", config)

@@ -23,6 +23,9 @@ type EnvoyConfig struct {
 	// TCP and Dubbo have a port for each service that applications reach over plain TCP or Dubbo, in the form PORT=SERVICE:PORT-NAME. The
 	// ports are on the address of Listen.
 	TCP, Dubbo []string
+	// Inbound lists the ports of the application that the sidecar guards, in the form 0.0.0.0:8080=127.0.0.1:8081: where Envoy listens for
+	// callers, and where the application listens.
+	Inbound []string
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
 	Secrets string
 }
@@ -37,11 +40,16 @@ type tree = map[string]any
 // for the folder Secrets, by their names. They refer to the certificates, and make Envoy read them again after a renewal: it does not do
 // this for certificates in its bootstrap.
 func Envoy(c EnvoyConfig) (text []byte, secrets map[string][]byte, err error) {
-	listeners, err := c.validate()
+	listeners, guarded, err := c.validate()
 	if err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
-	return encodeAll(c.file(tree{"listeners": listeners}), c.secrets())
+	file := c.file(tree{"listeners": listeners})
+	if len(guarded) > 0 {
+		file["static_resources"] = c.guardedResources(guarded)
+		c.limitConnections(file)
+	}
+	return encodeAll(file, c.secrets())
 }
 
 // file returns the bootstrap of an Envoy that sends this metadata to relays, and has these other static clusters.
@@ -60,15 +68,20 @@ func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 		"dynamic_resources": tree{
 			"ads_config": tree{
 				"api_type": "DELTA_GRPC", "transport_api_version": "V3", "set_node_on_first_message_only": true,
-				"grpc_services": []tree{{"envoy_grpc": tree{
-					"cluster_name": relaysCluster,
-					"retry_policy": tree{"retry_back_off": tree{"base_interval": "0.1s", "max_interval": "2s"}},
-				}}},
+				"grpc_services": relaysService(),
 			},
 			"lds_config": ads, "cds_config": ads,
 		},
 		"static_resources": tree{"clusters": append([]tree{c.relays()}, clusters...)},
 	}
+}
+
+// relaysService returns the gRPC service from which Envoy gets resources.
+func relaysService() []tree {
+	return []tree{{"envoy_grpc": tree{
+		"cluster_name": relaysCluster,
+		"retry_policy": tree{"retry_back_off": tree{"base_interval": "0.1s", "max_interval": "2s"}},
+	}}}
 }
 
 // encodeAll encodes a bootstrap, and a file for each secret.
@@ -92,8 +105,8 @@ func encode(t tree) ([]byte, error) {
 	return append(b, '\n'), nil
 }
 
-// validate returns the listeners by the names under which relays render them, or all mistakes.
-func (c EnvoyConfig) validate() ([]string, error) {
+// validate returns the listeners by the names under which relays render them and the guarded ports, or all mistakes.
+func (c EnvoyConfig) validate() ([]string, []inbound, error) {
 	var errs field.ErrorList
 	listen, listenErrs := loopback(field.NewPath("listen"), c.Listen)
 	admin, adminErrs := loopback(field.NewPath("admin"), c.Admin)
@@ -109,11 +122,12 @@ func (c EnvoyConfig) validate() ([]string, error) {
 	for _, p := range slices.Concat(own.parse("tcp", c.TCP), own.parse("dubbo", c.Dubbo)) {
 		names = append(names, p.name())
 	}
-	errs = append(errs, own.errs...)
+	guarded, inboundErrs := c.parseInbound(own.taken)
+	errs = slices.Concat(errs, own.errs, inboundErrs)
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), errs.ToAggregate()}); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return names, nil
+	return names, guarded, nil
 }
 
 func loopback(path *field.Path, value string) (netip.AddrPort, field.ErrorList) {

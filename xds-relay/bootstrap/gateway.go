@@ -55,6 +55,11 @@ func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error
 // gatewayFile returns the bootstrap of an Envoy with one listener, to which other machines connect.
 func (c EnvoyConfig) gatewayFile(program, listener string, clusters ...tree) tree {
 	file := c.file(tree{"program": program, "listeners": []string{listener}}, clusters...)
+	c.limitConnections(file)
+	return file
+}
+
+func (c EnvoyConfig) limitConnections(file tree) {
 	file["overload_manager"] = tree{"resource_monitors": []tree{{
 		"name": "envoy.resource_monitors.global_downstream_max_connections",
 		"typed_config": tree{
@@ -63,7 +68,6 @@ func (c EnvoyConfig) gatewayFile(program, listener string, clusters ...tree) tre
 		},
 	}}}
 	file["admin"] = tree{"address": socket(c.Admin), "ignore_global_conn_limit": true}
-	return file
 }
 
 // openAddress parses the address of a gateway, and checks that of its admin page.

@@ -1,0 +1,160 @@
+package sidecar
+
+import (
+	"encoding/base64"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	extproc "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"pentad.dev/pentad/unitization/guard"
+	"pentad.dev/pentad/xds-relay/render"
+)
+
+// writes answers the ext_proc filter of Envoy, which opens a stream for each write (rule 9 of ownership).
+type writes struct {
+	extproc.UnimplementedExternalProcessorServer
+	guard *guard.Guard
+	limit time.Duration
+	log   *slog.Logger
+	// admitted is the metadata without which Envoy's next filter refuses a write.
+	admitted   *structpb.Struct
+	late       prometheus.Counter
+	complaints rate.Sometimes
+}
+
+func newWrites(g *guard.Guard, limit time.Duration, log *slog.Logger) *writes {
+	admitted, _ := structpb.NewStruct(map[string]any{"pentad.dev.guard": map[string]any{"admitted": true}}) // it takes these types
+	return &writes{
+		guard: g, limit: limit, log: log, admitted: admitted, complaints: rate.Sometimes{Interval: time.Minute},
+		late: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "pentad_sidecar_late_writes_total", Help: "Writes that the application answered after guard.writeLimit.",
+		}),
+	}
+}
+
+// Process implements extproc.ExternalProcessorServer.
+func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
+	first, err := call.Recv()
+	if err != nil {
+		return err
+	}
+	if first.GetRequestHeaders() == nil {
+		return nil // Envoy has refused the request by itself, and only shows its response
+	}
+	request := headersOf(first.GetRequestHeaders().GetHeaders())
+	// The clock is read first, so that no pause can move the deadline past the end of the permit.
+	deadline := time.Now().Add(w.limit)
+	d := w.guard.Admit(request.Values(guard.HeaderShard), w.limit)
+	if refusal := d.Refusal(); refusal != nil {
+		return call.Send(refuse(refusal, isGRPC(request)))
+	}
+	release := sync.OnceFunc(d.Release)
+	response, whole := w.forward(call, deadline)
+	// The handler may outlive its caller, and Envoy. So the write is in progress until its deadline, unless the application finishes it.
+	timer := time.AfterFunc(time.Until(deadline), release)
+	if response != nil && finished(call, response, whole) {
+		timer.Stop()
+		release()
+	}
+	return nil
+}
+
+// forward lets Envoy send the request to the application. It returns the headers of the application's response, or nil if there is none,
+// and whether they are the whole response.
+func (w *writes) forward(call extproc.ExternalProcessor_ProcessServer, deadline time.Time) (response http.Header, whole bool) {
+	stamp := mutation(http.Header{render.HeaderDeadline: {strconv.FormatInt(deadline.UnixMilli(), 10)}})
+	// If a message can't be sent, the next Recv fails.
+	_ = call.Send(&extproc.ProcessingResponse{DynamicMetadata: w.admitted, Response: &extproc.ProcessingResponse_RequestHeaders{
+		RequestHeaders: &extproc.HeadersResponse{Response: &extproc.CommonResponse{HeaderMutation: stamp}},
+	}})
+	next, err := call.Recv()
+	if err != nil || next.GetResponseHeaders() == nil {
+		return nil, false
+	}
+	_ = call.Send(&extproc.ProcessingResponse{Response: &extproc.ProcessingResponse_ResponseHeaders{ResponseHeaders: &extproc.HeadersResponse{}}})
+	if next.GetAttributes()["envoy.filters.http.ext_proc"].GetFields()["response.code_details"].GetStringValue() != "via_upstream" {
+		return nil, false
+	}
+	if over := time.Since(deadline); over > 0 {
+		w.late.Inc()
+		w.complaints.Do(func() {
+			w.log.Warn("a write was answered after guard.writeLimit, so it might overlap with a new owner's: raise the limit, or let the handler check "+
+				render.HeaderDeadline, "limit", w.limit, "late", over)
+		})
+	}
+	return headersOf(next.GetResponseHeaders().GetHeaders()), next.GetResponseHeaders().GetEndOfStream()
+}
+
+// finished reports whether a response shows that its handler is done. Servers and their libraries send some errors, such as timeouts,
+// while the handler still runs. And a handler that streams its response may write after the headers.
+func finished(call extproc.ExternalProcessor_ProcessServer, response http.Header, whole bool) bool {
+	if !isGRPC(response) {
+		code, _ := strconv.Atoi(response.Get(":status"))
+		return code >= 200 && code < 499 && code != http.StatusAccepted && code != http.StatusRequestTimeout &&
+			(whole || response.Get("content-length") != "")
+	}
+	if !whole {
+		next, err := call.Recv()
+		if err != nil || next.GetResponseTrailers() == nil {
+			return false
+		}
+		response = headersOf(next.GetResponseTrailers().GetTrailers())
+		_ = call.Send(&extproc.ProcessingResponse{Response: &extproc.ProcessingResponse_ResponseTrailers{ResponseTrailers: &extproc.TrailersResponse{}}})
+	}
+	code, err := strconv.ParseUint(response.Get("grpc-status"), 10, 32)
+	ofHandlers := []codes.Code{codes.OK, codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.Aborted, codes.OutOfRange}
+	return err == nil && slices.Contains(ofHandlers, codes.Code(code))
+}
+
+// refuse returns the answer that a guard in the application would give.
+func refuse(r *guard.Refusal, grpc bool) *extproc.ProcessingResponse {
+	headers := http.Header{}
+	code, body := r.HTTP(headers)
+	answer := &extproc.ImmediateResponse{Status: &typev3.HttpStatus{Code: typev3.StatusCode(code)}, Body: body, Details: "pentad_" + string(r.Reason)}
+	if grpc {
+		headers.Del("content-type")
+		answer.Body, answer.GrpcStatus = []byte(r.Error()), &extproc.GrpcStatus{Status: uint32(codes.FailedPrecondition)}
+		if details, err := proto.Marshal(r.GRPCStatus().Proto()); err == nil {
+			headers.Set("grpc-status-details-bin", base64.RawStdEncoding.EncodeToString(details))
+		}
+	}
+	answer.Headers = mutation(headers)
+	return &extproc.ProcessingResponse{Response: &extproc.ProcessingResponse_ImmediateResponse{ImmediateResponse: answer}}
+}
+
+func isGRPC(headers http.Header) bool {
+	kind, _, _ := strings.Cut(headers.Get("content-type"), "+")
+	return kind == "application/grpc"
+}
+
+func headersOf(list *corev3.HeaderMap) http.Header {
+	headers := http.Header{}
+	for _, h := range list.GetHeaders() {
+		headers.Add(h.GetKey(), string(h.GetRawValue()))
+	}
+	return headers
+}
+
+// mutation overwrites headers.
+func mutation(headers http.Header) *extproc.HeaderMutation {
+	m := &extproc.HeaderMutation{}
+	for name, values := range headers {
+		m.SetHeaders = append(m.SetHeaders, &corev3.HeaderValueOption{
+			Header: &corev3.HeaderValue{Key: strings.ToLower(name), RawValue: []byte(values[0])}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
+		})
+	}
+	return m
+}

@@ -1,0 +1,30 @@
+package bootstrap
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestGuardedPortsThatCannotWorkAreRefused(t *testing.T) {
+	const socket, good = "/run/sidecar.sock", "0.0.0.0:8080=127.0.0.1:8081"
+	for _, c := range []struct{ sidecar, inbound, want string }{
+		{socket, good + " [::]:9090=[::1]:9091", "<nil>"},
+		{"127.0.0.1:15010", good, "must be the path of a sidecar's socket"},
+		{socket, "8080=8081", "as in " + good},
+		{socket, "0.0.0.0:8080=0.0.0.0:8081", "the application's loopback address"},
+		{socket, "0.0.0.0:8080=127.0.0.1:8080", "two different ports"},
+		{socket, "0.0.0.0:8080=127.0.0.1:15000", "two different ports"},
+		{socket, "0.0.0.0:15001=127.0.0.1:8081", "two different ports"},
+		{socket, good + " 0.0.0.0:9090=127.0.0.1:8080", "inbound[1]"},
+		{socket, strings.Repeat(good+" ", 17), "at most 16"},
+	} {
+		_, _, err := Envoy(EnvoyConfig{
+			Config: Config{Node: "orders-1", Region: "hangzhou", Center: "hz-a", Sidecar: c.sidecar},
+			Listen: "127.0.0.1:15001", Admin: "127.0.0.1:15000", Inbound: strings.Fields(c.inbound),
+		})
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %q", c.inbound, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package render
+
+import (
+	"slices"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"pentad.dev/pentad/unitization/route"
+)
+
+// Inbound returns the RouteConfiguration of an Envoy in front of a guarded application. name is also that of the application's cluster.
+// The routes of reads switch off the filters of the guard, which package bootstrap puts into the listener. So reads go on without the
+// sidecar.
+func Inbound(name string, reads []string) (*anypb.Any, error) {
+	off, err := pack(&routev3.FilterConfig{Disabled: true})
+	if err != nil {
+		return nil, err
+	}
+	forward := func(match *routev3.RouteMatch) *routev3.Route {
+		return &routev3.Route{Match: match, Action: &routev3.Route_Route{Route: &routev3.RouteAction{
+			ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: name}, Timeout: durationpb.New(0),
+		}}}
+	}
+	// Requests that the application might take for other ones are writes.
+	odd := matching(":path", route.PlainTarget)
+	odd.InvertMatch = true
+	routes := []*routev3.Route{forward(also(anyPath(), odd)), forward(also(anyPath(), matching(":path", route.OverridingTarget)))}
+	for _, header := range route.OverrideHeaders() {
+		routes = append(routes, forward(also(anyPath(), presence(header, true))))
+	}
+	matches, err := httpReads(reads, ClassEnvoy)
+	if err != nil {
+		return nil, err
+	}
+	beside := []string{"/grpc.health.v1.Health/*", "/grpc.reflection.v1.ServerReflection/*", "/grpc.reflection.v1alpha.ServerReflection/*"}
+	for _, match := range readPaths(slices.Concat(reads, beside)) {
+		match = also(match, presence("upgrade", false), matching(":path", `/[^/?]+/[^/?]+(?:\?[!-~]*)?`))
+		matches = append(matches, also(match, safeMethod()), also(match, exactly(":method", "POST"), matching("content-type", "application/grpc.*")))
+	}
+	for _, match := range matches {
+		r := forward(match)
+		r.TypedPerFilterConfig = map[string]*anypb.Any{"pentad.buffer": off, "pentad.guard": off, "pentad.admitted": off}
+		// Only the matches of declared WebSockets take requests for an upgrade.
+		r.GetRoute().UpgradeConfigs = []*routev3.RouteAction_UpgradeConfig{{UpgradeType: "websocket"}}
+		r.GetRoute().IdleTimeout = durationpb.New(0)
+		r.RequestHeadersToRemove = []string{HeaderDeadline}
+		routes = append(routes, r)
+	}
+	// Envoy refuses CONNECT on this route. Without one, it would first wait for the end of the request.
+	connect := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_ConnectMatcher_{ConnectMatcher: &routev3.RouteMatch_ConnectMatcher{}}}
+	return pack(&routev3.RouteConfiguration{Name: name, VirtualHosts: []*routev3.VirtualHost{{
+		Name: name, Domains: []string{"*"}, Routes: append(routes, forward(anyPath()), forward(connect)),
+	}}})
+}
+
+// HeaderDeadline tells the handler of a guarded write until when it may write, in milliseconds since 1970.
+const HeaderDeadline = "x-pentad-deadline"
