@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-envoy bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-xds bench-envoy bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated clean check-go
 
 help: ## show this list
@@ -69,6 +69,9 @@ planted: check-go ## run only the searches for planted bugs
 bench: check-go ## run the benchmarks; the results are ratios to a named peer or a lower bound, measured in the same run
 	@$(GO) test -run '^$$' -bench . -benchtime 1s -timeout 60m ./...
 	@$(MAKE) --no-print-directory bench-envoy bench-etcd
+
+bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plane, and beside faulty clients (RUN=name selects)
+	@$(GO) test -vet=off -run '^$$' -bench '$(or $(RUN),.)' -benchtime 1x -timeout 30m ./xds-relay/serve/load
 
 bench-envoy: check-go ## compare requests through Pentad's listeners with a plain route of the same Envoy
 	@tools/e2e-dataplanes.sh -run '^$$' -bench . -benchtime 20000x

@@ -51,8 +51,8 @@ func (s *sender) run() {
 	}
 }
 
-// claim records that responses may be due. If it returns true, the caller must see to a flush. Otherwise one is under way, and another
-// will follow it.
+// claim records that responses may be due. If it returns true, the caller must flush or enqueue the stream. Otherwise a flush is
+// under way, and another will follow it.
 func (st *stream) claim() bool { return st.claims.Add(1) == 1 }
 
 // wake makes the stream send what is due. It doesn't block.
