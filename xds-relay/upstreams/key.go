@@ -21,9 +21,9 @@ import (
 const (
 	// answersID is the only feed in the folder of a key. Its record of the kind ownerKind contains the owner, as JSON.
 	answersID feed.ID = "answers"
-	ownerKind         = "owner"
+	ownerKind string  = "owner"
 	// maxShown limits the refused and the unanswered names that are shown for a key.
-	maxShown = 10
+	maxShown int = 10
 )
 
 // owner identifies a key, also on disk.
