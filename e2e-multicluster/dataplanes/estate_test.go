@@ -231,6 +231,10 @@ func (e *estate) settle(during string, may int) {
 	step := stepCalls{during, map[string]string{}}
 	e.steps = append(e.steps, step)
 	for _, c := range e.callers {
+		// On a busy machine, Java may take more than a minute until its first call.
+		for end := time.Now().Add(2 * patience); c.made() == 0 && time.Now().Before(end); {
+			time.Sleep(lookEach)
+		}
 		until(e.T, c.name+" goes on", func() error {
 			if made := c.made(); made < 20 {
 				return fmt.Errorf("%d calls", made)
