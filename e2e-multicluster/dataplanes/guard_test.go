@@ -94,9 +94,13 @@ func (s *guardedShop) move(while string, begin func(shard string)) {
 	shard := fmt.Sprint(s.moved)
 	s.sees("200 rz01", func() string { return s.post("/orders/place", "", "x-user-id: "+shard) })
 	s.awaitWrite(shard, "rz01 job")
+	mode := v1alpha1.SwitchoverPlanned
+	if s.moved%4 == 0 {
+		mode = v1alpha1.SwitchoverDisaster
+	}
 	made, err := s.operator.Switchovers().Create(s.ctx, &v1alpha1.Switchover{
 		ObjectMeta: metav1.ObjectMeta{Name: "shard-" + shard},
-		Spec: v1alpha1.SwitchoverSpec{Mode: v1alpha1.SwitchoverPlanned, Moves: []v1alpha1.Move{{
+		Spec: v1alpha1.SwitchoverSpec{Mode: mode, Moves: []v1alpha1.Move{{
 			Unitization: "users", Unit: "rz01", ToUnit: "rz02", ToCenters: []string{center},
 			Shards: []v1alpha1.ShardRange{{From: int32(s.moved), To: int32(s.moved)}},
 		}}},
@@ -109,7 +113,7 @@ func (s *guardedShop) move(while string, begin func(shard string)) {
 	})
 	approved := time.Now()
 	s.sees("200  rz02", func() string { return s.next.write(shard) })
-	s.Logf("shard %s, while %s: the new owner writes after %s", shard, while, time.Since(approved).Round(time.Millisecond))
+	s.Logf("shard %s (%s), while %s: the new owner writes after %s", shard, mode, while, time.Since(approved).Round(time.Millisecond))
 	s.awaitWrite(shard, "rz02 job")
 }
 
