@@ -73,7 +73,7 @@ bench: check-go ## run the benchmarks; the results are ratios to a named peer or
 bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plane, and beside faulty clients (RUN=name selects)
 	@$(GO) test -vet=off -run '^$$' -bench '$(or $(RUN),.)' -benchtime 1x -timeout 30m ./xds-relay/serve/load
 
-bench-envoy: check-go ## compare requests through Pentad's listeners with a plain route of the same Envoy
+bench-envoy: build ## compare requests through Pentad's listeners with a plain route of the same Envoy
 	@tools/e2e-dataplanes.sh -run '^$$' -bench . -benchtime 20000x
 
 BENCHFLAGS ?=

@@ -36,7 +36,7 @@ type caller struct {
 }
 
 // callers returns a caller for each protocol. The one for plain TCP uses an address of its own.
-func callers(t *testing.T, name, egress, tcp string) []*caller {
+func callers(t testing.TB, name, egress, tcp string) []*caller {
 	t.Helper()
 	check := grpcCall(t, egress)
 	return []*caller{
@@ -57,7 +57,7 @@ func callers(t *testing.T, name, egress, tcp string) []*caller {
 	}
 }
 
-func grpcCall(t *testing.T, egress string) func(ctx context.Context, service, shard string) (string, error) {
+func grpcCall(t testing.TB, egress string) func(ctx context.Context, service, shard string) (string, error) {
 	t.Helper()
 	conn, err := grpc.NewClient(egress, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -75,7 +75,7 @@ func grpcCall(t *testing.T, egress string) func(ctx context.Context, service, sh
 	}
 }
 
-func httpCall(t *testing.T, egress, host string, http2 bool) func(context.Context) (string, error) {
+func httpCall(t testing.TB, egress, host string, http2 bool) func(context.Context) (string, error) {
 	transport := &http.Transport{Protocols: &http.Protocols{}}
 	transport.Protocols.SetHTTP1(!http2)
 	transport.Protocols.SetUnencryptedHTTP2(http2)

@@ -41,9 +41,12 @@ relays: 2
 services: [{name: catalog, instances: 1}] # never started
 `
 
+// T is the test or benchmark that an estate belongs to.
+type T = testing.TB
+
 // estate is a server, an agent and two relays, with instances of the service.
 type estate struct {
-	*testing.T
+	T
 	site      *dev.Site
 	operator  *client.Client
 	callersIn string
@@ -64,13 +67,13 @@ type estate struct {
 	ctx       context.Context
 }
 
-func startEstate(t *testing.T) *estate {
+func startEstate(t testing.TB) *estate {
 	t.Helper()
 	return startEstateOf(t, estateFile, center)
 }
 
 // startEstateOf is like startEstate, for any estate file. The data planes will be in the center callersIn.
-func startEstateOf(t *testing.T, text, callersIn string) *estate {
+func startEstateOf(t testing.TB, text, callersIn string) *estate {
 	t.Helper()
 	e := &estate{T: t, binary: executable(t, "PENTAD_BINARY"), data: t.TempDir(), services: []string{service}, callersIn: callersIn}
 	file := filepath.Join(e.data, "small.yaml")

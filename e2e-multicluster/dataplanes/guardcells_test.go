@@ -63,7 +63,7 @@ func (c *child) end(signal syscall.Signal) {
 	<-c.ended
 }
 
-func startGuardedShop(t *testing.T) *guardedShop {
+func startGuardedShop(t testing.TB) *guardedShop {
 	s := &guardedShop{shop: &shop{estate: startEstate(t)}, journal: filepath.Join(t.TempDir(), "journal")}
 	cells := []v1alpha1.Cell{{Center: center}}
 	users := &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: v1alpha1.UnitizationSpec{

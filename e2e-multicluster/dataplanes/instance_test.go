@@ -27,7 +27,7 @@ type instance struct {
 	stops     []func()
 }
 
-func newInstance(t *testing.T, name string) *instance {
+func newInstance(t testing.TB, name string) *instance {
 	t.Helper()
 	in := &instance{name: name, listeners: map[string]net.Listener{}}
 	for _, port := range ports {

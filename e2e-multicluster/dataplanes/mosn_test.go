@@ -184,7 +184,7 @@ func goldenMOSN(t *testing.T, file, port string) string {
 }
 
 // startMOSN runs MOSN until the test ends.
-func startMOSN(t *testing.T, config []byte) {
+func startMOSN(t testing.TB, config []byte) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "mosn.json")
 	if err := os.WriteFile(file, config, 0o600); err != nil {

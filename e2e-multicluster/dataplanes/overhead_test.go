@@ -44,6 +44,15 @@ func BenchmarkOverhead(b *testing.B) {
 			compareLatency(b, call, free[0], free[2])
 		})
 	}
+	b.Run("guard", func(b *testing.B) {
+		s, free, application := startGuardedShop(b), freeAddresses(b, 4), backend.Listener.Addr().String()
+		config := s.printBootstrap("envoy", "test", "--sidecar", s.old.folder+"/socket", "--listen", free[0], "--admin", free[1], "--inbound", free[2]+"="+application)
+		startEnvoy(b, "Envoy", free[0], free[1], "delta", withPlainRoute(b, config, free[3], "inbound/"+application))
+		for name, path := range map[string]string{"read": "/orders/7", "write": "/orders/7/cancel"} {
+			call := request{host: "orders", path: path, status: http.StatusOK, headers: map[string]string{render.HeaderShard: "7"}}
+			b.Run(name, func(b *testing.B) { compareLatency(b, call, free[2], free[3]) })
+		}
+	})
 }
 
 // compareLatency reports how many times longer a request takes at one address than at the plain one.
@@ -75,14 +84,15 @@ func withPlainRoute(b *testing.B, config []byte, address, cluster string) []byte
 		b.Fatal(err)
 	}
 	at := netip.MustParseAddrPort(address)
-	file["static_resources"]["listeners"] = json.RawMessage(fmt.Sprintf(`[{
+	others, _ := file["static_resources"]["listeners"].([]any)
+	file["static_resources"]["listeners"] = append(others, json.RawMessage(fmt.Sprintf(`{
 		"address": {"socket_address": {"address": %q, "port_value": %d}},
 		"filter_chains": [{"filters": [{"name": "plain", "typed_config": {
 			"@type": "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager",
 			"stat_prefix": "plain",
 			"http_filters": [{"name": "router", "typed_config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.router.v3.Router"}}],
 			"route_config": {"validate_clusters": false, "virtual_hosts": [
-				{"name": "all", "domains": ["*"], "routes": [{"match": {"prefix": ""}, "route": {"cluster": %q}}]}]}}}]}]}]`, at.Addr(), at.Port(), cluster))
+				{"name": "all", "domains": ["*"], "routes": [{"match": {"prefix": ""}, "route": {"cluster": %q}}]}]}}}]}]}`, at.Addr(), at.Port(), cluster)))
 	config, err := json.Marshal(file)
 	if err != nil {
 		b.Fatal(err)

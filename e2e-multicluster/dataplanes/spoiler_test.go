@@ -27,7 +27,7 @@ import (
 // rejects, so the spoiler makes the clusters and routes with certain timeouts invalid.
 type spoiler struct {
 	discovery.UnimplementedAggregatedDiscoveryServiceServer
-	t       *testing.T
+	t       testing.TB
 	address string
 	relay   discovery.AggregatedDiscoveryServiceClient
 	bad     []time.Duration
