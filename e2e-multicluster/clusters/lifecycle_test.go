@@ -24,7 +24,10 @@ import (
 func (s *story) joinAll() {
 	s.Helper()
 	began := time.Now()
-	s.must(s.each(func(ctx context.Context, c providers.Cluster) error { return s.join(ctx, c, c.Name(), "--import") }))
+	s.installIstio(s.cluster(meshed))
+	s.must(s.each(func(ctx context.Context, c providers.Cluster) error {
+		return s.join(ctx, c, c.Name(), "--import", fmt.Sprintf("--istio=%t", c.Name() == meshed || c.Name() == meshless))
+	}))
 	s.Logf("%d clusters have joined after %s", len(s.clusters), time.Since(began).Round(100*time.Millisecond))
 	var err error
 	s.joined, err = s.serials()
@@ -35,14 +38,20 @@ func (s *story) joinAll() {
 func (s *story) upgrade() {
 	s.Helper()
 	s.vm.upgrade()
-	c := s.cluster("sh-a")
-	before, err := running(s.within(), c)
-	s.must(err)
-	text, err := s.printed(s.within(), "upgrade", c.Name(), "--image", pentadImage)
-	s.must(err)
-	s.must(c.Apply(s.within(), text))
-	s.must(kube.Until(s.within(), func() error {
-		now, err := running(s.Context(), c)
+	s.upgradeCluster(s.cluster("sh-a"))
+	s.catalog(s.api, s.endpoints, nil)
+}
+
+// upgradeCluster applies the manifest of `pentad cluster upgrade`, and waits until all pods of Pentad are replaced.
+func (f *federation) upgradeCluster(c providers.Cluster) {
+	f.Helper()
+	before, err := running(f.within(), c)
+	f.must(err)
+	text, err := f.printed(f.within(), "upgrade", c.Name(), "--image", pentadImage)
+	f.must(err)
+	f.must(c.Apply(f.within(), text))
+	f.must(kube.Until(f.within(), func() error {
+		now, err := running(f.Context(), c)
 		if err != nil {
 			return err
 		}
@@ -56,7 +65,6 @@ func (s *story) upgrade() {
 		}
 		return nil
 	}))
-	s.catalog(s.api, s.endpoints, nil)
 }
 
 // running returns the agent's and the relays' pods by their ids, and whether each is ready.
@@ -77,7 +85,8 @@ func running(ctx context.Context, c providers.Cluster) (map[types.UID]bool, erro
 // leave lets a cluster leave. What Pentad wrote there is deleted, and relays elsewhere refuse the certificates of its pods.
 func (s *story) leave() {
 	s.Helper()
-	c := s.cluster("hz-b")
+	c := s.cluster(meshed)
+	s.entry(c, "orders")
 	relay, err := s.cluster("sh-a").CoreV1().Pods(manifest.Namespace).Get(s.within(), manifest.Relay+"-0", metav1.GetOptions{})
 	s.must(err)
 	greet := func() error {
@@ -105,6 +114,7 @@ func (s *story) leave() {
 		}
 		return err
 	}))
+	s.onlyEntries(c)
 	if _, err := c.CoreV1().Secrets(manifest.Namespace).Get(s.within(), "registry", metav1.GetOptions{}); err != nil {
 		s.Errorf("what others had in Pentad's namespace is gone: %v", err)
 	}

@@ -91,7 +91,7 @@ func serve() error {
 	go func() { failed <- server.Serve(listener) }()
 
 	http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "%s %s", cluster, os.Getenv("HOSTNAME")) })
-	d := &dialer{http: http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, channels: map[string]*grpc.ClientConn{}}
+	d := &dialer{http: http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}}, channels: map[string]*grpc.ClientConn{}}
 	http.HandleFunc("/call", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 		defer cancel()
@@ -128,6 +128,9 @@ func (d *dialer) call(ctx context.Context, url string) (string, error) {
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", response.Status, text)
+	}
 	return string(text), err
 }
 

@@ -3,7 +3,9 @@
 package clusters
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -19,6 +21,7 @@ import (
 	"pentad.dev/pentad/e2e-multicluster/traffic"
 	"pentad.dev/pentad/federation/discovery"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/suite"
 )
 
 // story is the whole estate, and the clients that call while things happen to it.
@@ -39,6 +42,10 @@ const (
 	remote = "sz-a"
 	// beside is the center of the VMs.
 	beside = "sh-b"
+	// meshed is the cluster that gets ServiceEntries. It is killed, and leaves at the end.
+	meshed = "hz-b"
+	// meshless should get ServiceEntries too, but has no Istio. Its clients must not notice.
+	meshless = "sh-b"
 )
 
 // hangzhou are the centers that are cut off, and killed.
@@ -47,6 +54,10 @@ var hangzhou = []string{"hz-a", "hz-b"}
 // Five Kubernetes clusters in three regions and a cluster of VMs are one estate. Clients in all of them call the service orders while the
 // estate changes, and while parts of it fail. The test ends with a table of what each client saw.
 func TestClusters(t *testing.T) {
+	envoy := os.Getenv("PENTAD_ENVOY")
+	if envoy == "" {
+		suite.Need(t, errors.New("PENTAD_ENVOY must name the executable of Envoy: make e2e-clusters sets it"))
+	}
 	before := released.Binary(t)
 	var specs []kube.Spec
 	for _, p := range estate.Places() {
@@ -61,7 +72,7 @@ func TestClusters(t *testing.T) {
 	}
 	s.home[beside] = []string{beside, vmCluster}
 	s.prefer()
-	s.callers = startCallers(s.startClients())
+	s.callers = startCallers(append(s.startClients(), s.startEnvoys(envoy, "sh-a", remote)...))
 	defer func() {
 		s.callers.end()
 		fmt.Printf("\nWho answered each client, how many of its calls failed, and the longest time without an answer\n"+
@@ -71,17 +82,18 @@ func TestClusters(t *testing.T) {
 	s.phase("steady", nil, func() { s.catalog(s.api, s.endpoints, nil) })
 	s.phase("scale", promises{rerouted: s.in(remote)}, s.scale)
 	s.phase("exports", nil, s.export)
-	var suite sync.WaitGroup
-	suite.Go(func() { t.Run("Conformance", s.conformance) })
-	defer suite.Wait()
+	var conformance sync.WaitGroup
+	conformance.Go(func() { t.Run("Conformance", s.conformance) })
+	defer conformance.Wait()
 	s.phase("API server", nil, s.killAPIServer)
 	s.phase("cut", promises{interrupted: s.in(remote)}, s.cut)
 	s.phase("killed", promises{interrupted: s.in(remote), gone: s.in(hangzhou...)}, s.killRegion)
 	s.phase("back", promises{rerouted: s.in(remote), gone: s.in(hangzhou...)}, s.restartRegion)
-	suite.Wait()
+	conformance.Wait()
 	s.phase("upgrade", nil, s.upgrade)
 	s.phase("renewal", nil, s.renew)
-	s.phase("leave", promises{gone: s.in("hz-b")}, s.leave)
+	s.lacksIstio(meshless)
+	s.phase("leave", promises{gone: s.in(meshed)}, s.leave)
 }
 
 // prefer makes calls that leave their center go to region hangzhou.
