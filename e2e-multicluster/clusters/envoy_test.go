@@ -3,10 +3,14 @@
 package clusters
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"testing"
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
+	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
 
@@ -39,20 +43,12 @@ func (s *story) startEnvoys(executable string, centers ...string) (all []*caller
 	s.must(kube.WriteImage(archive, envoyImage, executable))
 	for _, center := range centers {
 		text, secrets, err := bootstrap.Envoy(bootstrap.EnvoyConfig{
-			Config: bootstrap.Config{
-				Node: center + "-envoy", Region: s.Server(center).Region, Center: center, Relays: []string{relayService}, SingleRelay: true,
-				Certificates: &bootstrap.Certificates{Certificate: podFiles.Cert, Key: podFiles.Key, CA: podFiles.CA},
-			},
-			Listen: listen, Admin: "127.0.0.1:15000", Secrets: "/etc/bootstrap",
+			Config: s.inPod(center+"-envoy", center), Listen: listen, Admin: "127.0.0.1:15000", Secrets: "/etc/bootstrap",
 		})
 		s.must(err)
-		files := map[string]string{"envoy.json": string(text)}
-		for name, content := range secrets {
-			files[name] = string(content)
-		}
 		c := s.cluster(center)
 		s.must(c.Load(s.within(), archive))
-		s.must(c.Apply(s.within(), certified(center, envoyClient, fmt.Sprintf(envoyContainers, envoyImage, shopImage, listen), files)))
+		s.must(c.Apply(s.within(), certified(center, envoyClient, fmt.Sprintf(envoyContainers, envoyImage, shopImage, listen), envoyFiles(text, secrets))))
 	}
 	for _, center := range centers {
 		c := s.cluster(center)
@@ -62,4 +58,30 @@ func (s *story) startEnvoys(executable string, centers ...string) (all []*caller
 		all = append(all, client)
 	}
 	return all
+}
+
+func envoyExecutable(t *testing.T) string {
+	t.Helper()
+	envoy := os.Getenv("PENTAD_ENVOY")
+	if envoy == "" {
+		suite.Need(t, errors.New("PENTAD_ENVOY must name the executable of Envoy: make e2e-clusters sets it"))
+	}
+	return envoy
+}
+
+// inPod describes a data plane in a certified pod.
+func (f *federation) inPod(node, center string) bootstrap.Config {
+	return bootstrap.Config{
+		Node: node, Region: f.Server(center).Region, Center: center, Relays: []string{relayService}, SingleRelay: true,
+		Certificates: &bootstrap.Certificates{Certificate: podFiles.Cert, Key: podFiles.Key, CA: podFiles.CA},
+	}
+}
+
+// envoyFiles returns the content of an Envoy's volume bootstrap.
+func envoyFiles(text []byte, secrets map[string][]byte) map[string]string {
+	files := map[string]string{"envoy.json": string(text)}
+	for name, content := range secrets {
+		files[name] = string(content)
+	}
+	return files
 }

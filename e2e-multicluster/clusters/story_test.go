@@ -3,9 +3,7 @@
 package clusters
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -21,7 +19,6 @@ import (
 	"pentad.dev/pentad/e2e-multicluster/traffic"
 	"pentad.dev/pentad/federation/discovery"
 	"pentad.dev/pentad/process"
-	"pentad.dev/pentad/process/suite"
 )
 
 // story is the whole estate, and the clients that call while things happen to it.
@@ -54,10 +51,7 @@ var hangzhou = []string{"hz-a", "hz-b"}
 // Five Kubernetes clusters in three regions and a cluster of VMs are one estate. Clients in all of them call the service orders while the
 // estate changes, and while parts of it fail. The test ends with a table of what each client saw.
 func TestClusters(t *testing.T) {
-	envoy := os.Getenv("PENTAD_ENVOY")
-	if envoy == "" {
-		suite.Need(t, errors.New("PENTAD_ENVOY must name the executable of Envoy: make e2e-clusters sets it"))
-	}
+	envoy := envoyExecutable(t)
 	before := released.Binary(t)
 	var specs []kube.Spec
 	for _, p := range estate.Places() {

@@ -138,6 +138,16 @@ func (p *Provider) Cut(_ context.Context, a, b string) error {
 	return p.cut(from.plan.both(), to.plan.both())
 }
 
+// CutPods loses every packet between the pods of two clusters, until Heal. They still reach the other cluster's node.
+func (p *Provider) CutPods(a, b string) error {
+	from, errA := p.find(a)
+	to, errB := p.find(b)
+	if err := errors.Join(errA, errB); err != nil {
+		return err
+	}
+	return p.cut([]netip.Prefix{from.plan.pods}, []netip.Prefix{to.plan.pods})
+}
+
 // CutFrom loses every packet between a cluster and other addresses that the hub routes to, until Heal.
 func (p *Provider) CutFrom(name string, others ...netip.Prefix) error {
 	c, err := p.find(name)
