@@ -43,7 +43,7 @@ const foreignEntry = `{"apiVersion": "networking.istio.io/v1", "kind": "ServiceE
 func TestAClusterGetsServiceEntries(t *testing.T) {
 	w := open(t, kube.Spec{Name: "hz-a"})
 	f, c := w.federate(process.Place{Region: "hangzhou", Center: "hz-a"}), w.clusters[0]
-	f.must(f.join(f.within(), c, "hz-a", "--istio"))
+	f.must(f.install(f.within(), c, "hz-a", "--istio"))
 	f.troubled("install Istio")
 	f.installIstio(c)
 	f.entry(c, "orders")

@@ -106,6 +106,14 @@ func (f *federation) printed(ctx context.Context, args ...string) (string, error
 
 // join does what docs/clusters.md tells an administrator to do, and waits until the cluster is connected and its relays are ready.
 func (f *federation) join(ctx context.Context, c providers.Cluster, center string, options ...string) error {
+	if err := f.install(ctx, c, center, options...); err != nil {
+		return err
+	}
+	return kube.Until(ctx, func() error { return f.connected(ctx, c.Name()) })
+}
+
+// install is join without the wait for the Cluster's condition, which comes some seconds later.
+func (f *federation) install(ctx context.Context, c providers.Cluster, center string, options ...string) error {
 	text, err := f.printed(ctx, append([]string{"join", c.Name(), "--center", center, "--export", "default", "--image", pentadImage}, options...)...)
 	if err != nil {
 		return err
@@ -121,7 +129,7 @@ func (f *federation) join(ctx context.Context, c providers.Cluster, center strin
 			return err
 		}
 	}
-	return kube.Until(ctx, func() error { return f.connected(ctx, c.Name()) })
+	return nil
 }
 
 func (f *federation) connected(ctx context.Context, name string) error {
