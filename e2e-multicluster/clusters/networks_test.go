@@ -67,7 +67,7 @@ func TestNetworksCallEachOtherThroughGateways(t *testing.T) {
 	s := &story{federation: w.federate(process.Place{Region: "hangzhou", Center: "hz-a"}, process.Place{Region: "shanghai", Center: "sh-a"})}
 	other := map[string]providers.Cluster{"hz-a": s.cluster("sh-a"), "sh-a": s.cluster("hz-a")}
 	s.must(s.each(func(ctx context.Context, c providers.Cluster) error {
-		return s.join(ctx, c, c.Name(), "--network", c.Name())
+		return s.join(ctx, c, c.Name())
 	}))
 	clients := s.startEnvoys(envoy, "hz-a", "sh-a")
 	for _, client := range clients {
@@ -120,7 +120,8 @@ func (w *world) node(c providers.Cluster) corev1.Node {
 
 func gatewayApp(port int32) string { return fmt.Sprint("gateway-", port) }
 
-// startGateway starts and declares a gateway at a port of the node, for the pods of another cluster. It returns the manifest of its pod.
+// startGateway starts a gateway at a port of the node, for the pods of another cluster. It declares the gateway and the network, and returns
+// the manifest of the pod.
 func (f *federation) startGateway(c providers.Cluster, port int32, from providers.Cluster) string {
 	f.Helper()
 	text, secrets, err := bootstrap.NetworkGateway(bootstrap.NetworkGatewayConfig{
@@ -134,7 +135,7 @@ func (f *federation) startGateway(c providers.Cluster, port int32, from provider
 	f.must(kube.Until(f.within(), func() error {
 		cluster, err := f.api.Clusters().Get(f.Context(), c.Name(), metav1.GetOptions{})
 		if err == nil && !slices.Contains(cluster.Spec.Gateways, gateway) {
-			cluster.Spec.Gateways = append(cluster.Spec.Gateways, gateway)
+			cluster.Spec.Network, cluster.Spec.Gateways = c.Name(), append(cluster.Spec.Gateways, gateway)
 			_, err = f.api.Clusters().Update(f.Context(), cluster, metav1.UpdateOptions{})
 		}
 		return err
