@@ -4,6 +4,7 @@ package dataplanes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -96,6 +97,8 @@ func TestCallsReachAnotherNetworkThroughItsGateways(t *testing.T) {
 	}
 	e.must(request{host: service + ":9003", status: 503, answer: "as HTTP or gRPC"}.check(first.egress))
 	e.must(refusesStrangers(e.ctx, first.egress))
+	refused, err := first.page("/stats?filter=no_filter_chain_match&usedonly")
+	e.must(errors.Join(err, matches(refused, "listener.*: 1")))
 
 	for _, c := range e.callers {
 		until(t, c.name+" is answered", func() error { return matches(c.answeredBy(), "checkout") })
