@@ -107,10 +107,10 @@ func namedByAnother(t *testing.T, p plants) error {
 	c.put("k", "1")
 	m := c.members[2]
 	c.stop(m)
+	_, index := c.put("k", "2") // before the start: if the node is accepted, it could otherwise win the election
 	borrowed.Store(true)
 	c.start(m)
 	attempts := c.attempts(m.id)
-	_, index := c.put("k", "2", m)
 	eventually(t, "the members have tried to connect", func() bool { return attempts.Load() > 20 })
 	if m.node.WaitApplied(timeout(t, p.waitTime(time.Second, time.Minute)), index) == nil {
 		return fmt.Errorf("a node with the certificate of n9 is accepted as %s", m.id)
