@@ -230,7 +230,7 @@ func TestAGuardThatCannotWorkIsRefused(t *testing.T) {
 
 func TestAnApplicationThatOtherMachinesReachIsReported(t *testing.T) {
 	if _, err := os.Stat("/proc/net/tcp"); err != nil {
-		t.Skip(err)
+		t.Skipf("only Linux has a table of its sockets: %v", err)
 	}
 	for host, want := range map[string]int{"127.0.0.1": 0, "": 1} {
 		listener, err := net.Listen("tcp", host+":0")
