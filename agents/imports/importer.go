@@ -264,7 +264,7 @@ func (t *target) Offer(at cache.ObjectName, namespace *corev1.Namespace) (Offer,
 	return offer, true
 }
 
-// Status is what is imported, for the agent's status page.
+// Status describes the imports, for the agent's status page.
 type Status struct {
 	// Imports is how many services are imported.
 	Imports int `json:"imports"`

@@ -15,7 +15,7 @@ var addressRange = netip.MustParsePrefix("240.241.0.0/16")
 // addressAttempts is enough to find a free address while less than nine tenths of the range are taken.
 const addressAttempts = 256
 
-// address returns the virtual address of a service: that of its entries, unless another service has taken it. A new one is a hash of the
+// address returns the virtual address of a service: the one in its entries, unless another service has taken it. A new one is a hash of the
 // name, so a service that returns usually gets its old address.
 func address(at cache.ObjectName, existing []*entry, taken func(address string) bool) (string, error) {
 	for _, e := range existing {

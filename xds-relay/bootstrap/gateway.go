@@ -70,7 +70,7 @@ func (c EnvoyConfig) limitConnections(file tree) {
 	file["admin"] = tree{"address": socket(c.Admin), "ignore_global_conn_limit": true}
 }
 
-// openAddress parses the address of a gateway, and checks that of its admin page.
+// openAddress parses the address of a gateway, and checks its admin address.
 func openAddress(listen, adminPage string) (netip.AddrPort, field.ErrorList) {
 	admin, errs := loopback(field.NewPath("admin"), adminPage)
 	at, err := netip.ParseAddrPort(listen)

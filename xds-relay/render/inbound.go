@@ -10,7 +10,7 @@ import (
 	"pentad.dev/pentad/unitization/route"
 )
 
-// Inbound returns the RouteConfiguration of an Envoy in front of a guarded application. name is also that of the application's cluster.
+// Inbound returns the RouteConfiguration of an Envoy in front of a guarded application. The application's cluster has the same name.
 // The routes of reads switch off the filters of the guard, which package bootstrap puts into the listener. So reads go on without the
 // sidecar.
 func Inbound(name string, reads []string) (*anypb.Any, error) {

@@ -22,7 +22,7 @@ type request struct {
 	names, before []string
 	// cached lists the stored resources in the first request, so that a delta server reports those that it has removed.
 	cached []string
-	// version is the last accepted one. nonce is that of the last response, and replies says that this request is its ACK or NACK.
+	// version is the last accepted one. nonce identifies the last response, and replies says that this request is its ACK or NACK.
 	version, nonce string
 	replies        bool
 	refusal        *rpcstatus.Status

@@ -114,7 +114,7 @@ func linear(server *grpc.Server, v versions) func(int) {
 	return func(serial int) { check(c.UpdateResource(serviceName(0), v[serial%2])) }
 }
 
-// bare is the floor. It sends one encoded response, like that of a relay, to all streams, and drops their requests without decoding
+// bare is the floor. It sends one encoded response, as a relay would, to all streams, and drops their requests without decoding
 // them. Each stream has a goroutine for each direction, so that a slow client delays no other. The program "loop" does without this
 // protection: one loop sends to all streams of a connection.
 func (c serverConfig) bare(server *grpc.Server, v versions) func(int) {
