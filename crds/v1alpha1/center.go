@@ -202,6 +202,9 @@ func validateCenterDelete(center *Center, lookup Lookup) field.ErrorList {
 
 // names returns the path of the field in which a policy names the center, or names its region if it has no other center.
 func names(policy *ServicePolicy, center *Center, lastOfRegion bool) (*field.Path, bool) {
+	if _, ok := policy.Spec.Weights[center.Name]; ok {
+		return field.NewPath("spec", "weights"), true
+	}
 	for i, tier := range policy.Spec.Failover {
 		path := field.NewPath("spec", "failover").Index(i)
 		for j, name := range tier.Centers {

@@ -17,6 +17,14 @@ type lateField struct {
 var lateFields = map[string][]lateField{
 	KindServicePolicy: {
 		{4, "spec.gateway", func(o Object) bool { return o.(*ServicePolicy).Spec.Gateway != nil }},
+		{4, "spec.weights", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Weights) > 0 }},
+		{4, "spec.split", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Split) > 0 }},
+		{4, "spec.routes", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Routes) > 0 }},
+		{4, "spec.hashHeader", func(o Object) bool { return o.(*ServicePolicy).Spec.HashHeader != "" }},
+		{4, "spec.retries", func(o Object) bool { return o.(*ServicePolicy).Spec.Retries != nil }},
+		{4, "spec.limits", func(o Object) bool { return o.(*ServicePolicy).Spec.Limits != nil }},
+		{4, "spec.outliers", func(o Object) bool { return o.(*ServicePolicy).Spec.Outliers != nil }},
+		{4, "spec.calls", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Calls) > 0 }},
 	},
 	KindUnitization: {
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},

@@ -2,6 +2,8 @@ package v1alpha1
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,6 +44,35 @@ type ServicePolicySpec struct {
 	// gateway opens the service to requests from outside. Only admins may set or change it.
 	// +optional
 	Gateway *GatewayRoutes `json:"gateway,omitempty"`
+	// weights divides the calls of all callers among these Centers, in proportion to their weights: 0 to 1000. The calls for a center fail
+	// over like those of its own callers. Empty means that each caller begins with its first tier of failover.
+	// +optional
+	Weights map[string]int32 `json:"weights,omitempty"`
+	// split divides the calls among instances by their version or their labels. Subsets without a ready instance get no calls. If none has
+	// one, all instances get them.
+	// +optional
+	// +listType=atomic
+	Split []Subset `json:"split,omitempty"`
+	// routes treat some calls differently. The first route that matches applies.
+	// +optional
+	// +listType=atomic
+	Routes []Route `json:"routes,omitempty"`
+	// hashHeader names a header, such as x-user-id. Calls with the same value go to the same instance.
+	// +optional
+	HashHeader string `json:"hashHeader,omitempty"`
+	// retries says which failed calls are sent again. Calls that reached no server are always sent again.
+	// +optional
+	Retries *Retries `json:"retries,omitempty"`
+	// limits are the circuit breaker and the rate limit of each caller's data plane.
+	// +optional
+	Limits *Limits `json:"limits,omitempty"`
+	// outliers keeps calls away from instances that answer with errors.
+	// +optional
+	Outliers *Outliers `json:"outliers,omitempty"`
+	// calls lists the services that this one calls. The status names those with a longer timeout than this service's.
+	// +optional
+	// +listType=set
+	Calls []string `json:"calls,omitempty"`
 }
 
 // FailoverScope is a place relative to the caller.
@@ -89,7 +120,7 @@ type ServicePolicyStatus struct {
 	// observedGeneration is the generation that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions has Ready. It also has Reachable after callers first found no healthy endpoint.
+	// conditions has Ready. It also has Reachable, Supported and TimeoutsFit, each from the time at which it was first False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -126,7 +157,7 @@ var servicePolicyKind = &description[*ServicePolicy, ServicePolicySpec, ServiceP
 
 	Status:   servicePolicyStatus,
 	Ready:    servicePolicyReady,
-	Reported: []string{ConditionReachable},
+	Reported: []string{ConditionReachable, ConditionSupported, ConditionTimeoutsFit},
 
 	Feed: toAgentsAndRelays,
 
@@ -161,6 +192,21 @@ const (
 	ReasonReachable = "HealthyEndpoints"
 )
 
+// ConditionSupported is the type of a ServicePolicy's condition that is False while some kind of data plane can't do all that the policy
+// says. The message names the kind, the field, and what happens instead.
+const ConditionSupported = "Supported"
+
+// ConditionTimeoutsFit is the type of a ServicePolicy's condition that is False while a service in spec.calls has a longer timeout.
+const ConditionTimeoutsFit = "TimeoutsFit"
+
+// Reasons of ConditionSupported and ConditionTimeoutsFit, when they are False and when they are True.
+const (
+	ReasonPartlySupported = "PartlySupported"
+	ReasonSupported       = "FullySupported"
+	ReasonSlowerCallee    = "SlowerCallee"
+	ReasonTimeoutsFit     = "NoSlowerCallee"
+)
+
 // servicePolicyReady reports whether callers can follow the policy. A policy for a service that doesn't exist yet is ready.
 func servicePolicyReady(policy *ServicePolicy) readiness {
 	reachable := meta.FindStatusCondition(policy.Status.Conditions, ConditionReachable)
@@ -189,6 +235,7 @@ func ValidateServicePolicy(policy *ServicePolicy) field.ErrorList {
 	errs = append(errs, validateSubdomain(spec.Child("service"), policy.Spec.Service, "orders")...)
 	errs = append(errs, validateFailover(spec.Child("failover"), policy.Spec.Failover)...)
 	errs = append(errs, validateGateway(spec.Child("gateway"), policy.Spec.Gateway)...)
+	errs = append(errs, validateTraffic(spec, &policy.Spec)...)
 	if timeouts := policy.Spec.Timeouts; timeouts != nil {
 		path := spec.Child("timeouts")
 		errs = append(errs, validateTimeout(path.Child("request"), timeouts.Request)...)
@@ -265,6 +312,11 @@ func validateServicePolicyReferences(policy, _ *ServicePolicy, lookup Lookup) fi
 		err := field.Duplicate(spec.Child("service"), policy.Spec.Service)
 		err.Detail = fmt.Sprintf("service policy %q is already for this service, and a service has one policy", other)
 		errs = append(errs, err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(policy.Spec.Weights)) {
+		if _, ok := lookup.Center(name); !ok {
+			errs = append(errs, notFound(spec.Child("weights").Key(name), name, "must be the name of a declared Center"))
+		}
 	}
 	for i, tier := range policy.Spec.Failover {
 		path := spec.Child("failover").Index(i)

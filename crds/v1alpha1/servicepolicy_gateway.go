@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,11 @@ type GatewayRoutes struct {
 	Paths []string `json:"paths,omitempty"`
 	// port is the name of the service's port that gets the requests, such as http.
 	Port string `json:"port"`
+	// lanesFrom lists the ranges of addresses whose requests may choose a lane, such as 203.0.113.0/24. Gateways remove the header
+	// x-pentad-lane from all other requests.
+	// +optional
+	// +listType=set
+	LanesFrom []string `json:"lanesFrom,omitempty"`
 }
 
 // AllPaths returns the paths, or their default.
@@ -38,6 +44,8 @@ const (
 	MaxGatewayPaths = 64
 	// MaxGatewayRoutes is the most pairs of a host and a path in all ServicePolicies. Gateways get them in one resource.
 	MaxGatewayRoutes = 4096
+	// maxLaneRanges is the longest list in spec.gateway.lanesFrom.
+	maxLaneRanges = 16
 	// maxPath is the longest path, in bytes.
 	maxPath = 256
 )
@@ -60,6 +68,10 @@ func validateGateway(path *field.Path, gateway *GatewayRoutes) field.ErrorList {
 	errs = append(errs, validateSet(path.Child("hosts"), gateway.Hosts, MaxGatewayHosts,
 		func(host string) bool { return len(validation.IsDNS1123Subdomain(host)) == 0 },
 		"must be a DNS name in lower case, without scheme, port or *, as in shop.example.com")...)
+	errs = append(errs, validateSet(path.Child("lanesFrom"), gateway.LanesFrom, maxLaneRanges, func(text string) bool {
+		prefix, err := netip.ParsePrefix(text)
+		return err == nil && prefix == prefix.Masked() && !prefix.Addr().Is4In6()
+	}, "must be a range of addresses, as in 203.0.113.0/24 or 2001:db8::/32")...)
 	return append(errs, validateSet(path.Child("paths"), gateway.Paths, MaxGatewayPaths,
 		func(path string) bool { return path == "/" || normalPath(path) },
 		fmt.Sprintf("must be / or a path as in /api/orders: at most %d letters, digits and ._~:@-/, without / or * at the end", maxPath))...)

@@ -116,6 +116,11 @@ func (in FailoverTier) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Fault) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Fault"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in GatewayRoutes) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.GatewayRoutes"
 }
@@ -128,6 +133,16 @@ func (in KeyOverride) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in KeySource) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.KeySource"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Limits) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Limits"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Mirror) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Mirror"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -151,8 +166,18 @@ func (in OnSilence) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Outliers) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Outliers"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in OwnedRange) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.OwnedRange"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PathMatch) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.PathMatch"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -178,6 +203,21 @@ func (in PlannedMove) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PlannedStore) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.PlannedStore"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Retries) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Retries"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Route) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Route"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RouteMatch) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RouteMatch"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -241,6 +281,11 @@ func (in StoreStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Subset) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Subset"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Switchover) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Switchover"
 }
@@ -298,6 +343,11 @@ func (in UnitizationSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in UnitizationStatus) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.UnitizationStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ValueMatch) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ValueMatch"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

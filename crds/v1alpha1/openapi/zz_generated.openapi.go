@@ -117,17 +117,25 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EstateStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref),
 		v1alpha1.Evacuation{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref),
 		v1alpha1.FailoverTier{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref),
+		v1alpha1.Fault{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Fault(ref),
 		v1alpha1.GatewayRoutes{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref),
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
 		v1alpha1.KeySource{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref),
+		v1alpha1.Limits{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Limits(ref),
+		v1alpha1.Mirror{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref),
 		v1alpha1.Move{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Move(ref),
 		v1alpha1.OldPrimary{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OldPrimary(ref),
 		v1alpha1.OnSilence{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref),
+		v1alpha1.Outliers{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref),
 		v1alpha1.OwnedRange{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref),
+		v1alpha1.PathMatch{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PathMatch(ref),
 		v1alpha1.PermitTerms{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PermitTerms(ref),
 		v1alpha1.PhaseTime{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PhaseTime(ref),
 		v1alpha1.PlannedMove{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedMove(ref),
 		v1alpha1.PlannedStore{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref),
+		v1alpha1.Retries{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Retries(ref),
+		v1alpha1.Route{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Route(ref),
+		v1alpha1.RouteMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_RouteMatch(ref),
 		v1alpha1.ServiceBinding{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ServiceBinding(ref),
 		v1alpha1.ServicePolicy{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ServicePolicy(ref),
 		v1alpha1.ServicePolicyList{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ServicePolicyList(ref),
@@ -140,6 +148,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.StoreMember{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref),
 		v1alpha1.StoreSpec{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref),
 		v1alpha1.StoreStatus{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref),
+		v1alpha1.Subset{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Subset(ref),
 		v1alpha1.Switchover{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Switchover(ref),
 		v1alpha1.SwitchoverAbort{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_SwitchoverAbort(ref),
 		v1alpha1.SwitchoverApproval{}.OpenAPIModelName():                 schema_pentaddev_pentad_crds_v1alpha1_SwitchoverApproval(ref),
@@ -152,6 +161,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.UnitizationList{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_UnitizationList(ref),
 		v1alpha1.UnitizationSpec{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref),
 		v1alpha1.UnitizationStatus{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_UnitizationStatus(ref),
+		v1alpha1.ValueMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ValueMatch(ref),
 		v1alpha1.WebhookDriver{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_WebhookDriver(ref),
 		v1alpha1.Withdrawals{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_Withdrawals(ref),
 	}
@@ -4923,6 +4933,43 @@ func schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref common.ReferenceCall
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Fault(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Fault is a fault that callers inject into their calls. At least one of delay and status must be set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"percent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "percent is how many of the calls are delayed, and how many fail: 1 to 100.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"delay": {
+						SchemaProps: spec.SchemaProps{
+							Description: "delay is how long calls wait before they are sent. A duration of at most 1h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is the status of HTTP with which calls fail, without being sent: 400 to 599. For gRPC, 503 means UNAVAILABLE.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"percent"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4974,6 +5021,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCal
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"lanesFrom": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "lanesFrom lists the ranges of addresses whose requests may choose a lane, such as 203.0.113.0/24. Gateways remove the header x-pentad-lane from all other requests.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
 						},
 					},
 				},
@@ -5049,6 +5115,90 @@ func schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref common.ReferenceCallbac
 						},
 					},
 				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Limits(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Limits bound what each data plane sends to one port of the service. Calls above a limit fail at once.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"calls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "calls is the most calls in progress.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"connections": {
+						SchemaProps: spec.SchemaProps{
+							Description: "connections is the most open connections.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"callsPerSecond": {
+						SchemaProps: spec.SchemaProps{
+							Description: "callsPerSecond is the highest rate of calls.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"burst": {
+						SchemaProps: spec.SchemaProps{
+							Description: "burst is how many calls may begin at once after a pause. The default is callsPerSecond.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"retryPercent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retryPercent is the budget of retries: how many may be in progress, in percent of all calls in progress. Ten are always allowed. The default is 20.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Mirror says where copies of calls go. Either lane or service must be set. Copies of writes are writes, so the receiver needs data of its own.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"lane": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lane sends the copies to the instances of this service in a lane.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"service": {
+						SchemaProps: spec.SchemaProps{
+							Description: "service sends the copies to the port with the same name of another service. Only admins may set or change it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"percent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "percent is how many of the calls are copied: 1 to 100.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"percent"},
 			},
 		},
 	}
@@ -5188,6 +5338,49 @@ func schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref common.ReferenceCallbac
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Outliers says when a data plane stops calling an instance that answers with errors. It never ejects all instances of a center that has two or more.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"errorPercent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "errorPercent is the part of an instance's calls that must fail in one interval: 1 to 99.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"minCalls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "minCalls is how many calls a data plane must have made to the instance in that interval. The default is 10.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"interval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "interval is the time for which calls are counted: 100ms to 1h. The default is 10s.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"ejectFor": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ejectFor is how long the instance gets no calls: 100ms to 1h. It grows if the instance fails again. The default is 30s.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"errorPercent"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5264,6 +5457,40 @@ func schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref common.ReferenceCallba
 					},
 				},
 				Required: []string{"from", "to", "unit", "cells", "state", "since"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_PathMatch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PathMatch is a condition on a path. Exactly one field must be set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"exact": {
+						SchemaProps: spec.SchemaProps{
+							Description: "exact is the whole path.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"prefix": {
+						SchemaProps: spec.SchemaProps{
+							Description: "prefix is a path with all below it: /orders includes /orders/7, but not /orders7.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"regex": {
+						SchemaProps: spec.SchemaProps{
+							Description: "regex is a regular expression in the syntax of RE2 that matches the whole path.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
 			},
 		},
 	}
@@ -5449,6 +5676,188 @@ func schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref common.ReferenceCall
 				Required: []string{"store", "primary", "toPrimary"},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Retries(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Retries says which failed calls are sent again. A server may have applied such a call, so declare them only for calls that are safe to repeat. For a service with units, they apply only to its declared reads.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"count": {
+						SchemaProps: spec.SchemaProps{
+							Description: "count is how often a call is sent again at most: 0 to 4.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"when": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "when lists the failures after which a call is sent again. Empty means Unavailable.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+										Enum:   []interface{}{"Internal", "ResourceExhausted", "Unavailable"},
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"count"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Route(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Route treats some calls differently from the others.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"match": {
+						SchemaProps: spec.SchemaProps{
+							Description: "match selects the calls. Empty means all calls.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RouteMatch{}.OpenAPIModelName()),
+						},
+					},
+					"split": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "split replaces spec.split for these calls.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Subset{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"timeout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "timeout replaces spec.timeouts.request for these calls. A duration of at most 1h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"retries": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retries replaces spec.retries for these calls.",
+							Ref:         ref(v1alpha1.Retries{}.OpenAPIModelName()),
+						},
+					},
+					"mirror": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mirror sends copies of these calls elsewhere. Their answers are dropped.",
+							Ref:         ref(v1alpha1.Mirror{}.OpenAPIModelName()),
+						},
+					},
+					"fault": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fault delays or fails some of these calls, for a test.",
+							Ref:         ref(v1alpha1.Fault{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.Fault{}.OpenAPIModelName(), v1alpha1.Mirror{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.RouteMatch{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RouteMatch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RouteMatch selects the calls that meet all of its conditions.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is a condition on the path without its query. The path of a gRPC call is /PACKAGE.SERVICE/METHOD.",
+							Ref:         ref(v1alpha1.PathMatch{}.OpenAPIModelName()),
+						},
+					},
+					"methods": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "methods lists methods of HTTP, such as GET. gRPC calls use POST.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"headers": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "headers are conditions on headers of HTTP or metadata of gRPC. Names are in lower case.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ValueMatch{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"query": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "query are conditions on parameters of the query. gRPC calls have none.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ValueMatch{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.PathMatch{}.OpenAPIModelName(), v1alpha1.ValueMatch{}.OpenAPIModelName()},
 	}
 }
 
@@ -5645,12 +6054,107 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 							Ref:         ref(v1alpha1.GatewayRoutes{}.OpenAPIModelName()),
 						},
 					},
+					"weights": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weights divides the calls of all callers among these Centers, in proportion to their weights: 0 to 1000. The calls for a center fail over like those of its own callers. Empty means that each caller begins with its first tier of failover.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"split": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "split divides the calls among instances by their version or their labels. Subsets without a ready instance get no calls. If none has one, all instances get them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Subset{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"routes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "routes treat some calls differently. The first route that matches applies.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Route{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"hashHeader": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hashHeader names a header, such as x-user-id. Calls with the same value go to the same instance.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"retries": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retries says which failed calls are sent again. Calls that reached no server are always sent again.",
+							Ref:         ref(v1alpha1.Retries{}.OpenAPIModelName()),
+						},
+					},
+					"limits": {
+						SchemaProps: spec.SchemaProps{
+							Description: "limits are the circuit breaker and the rate limit of each caller's data plane.",
+							Ref:         ref(v1alpha1.Limits{}.OpenAPIModelName()),
+						},
+					},
+					"outliers": {
+						SchemaProps: spec.SchemaProps{
+							Description: "outliers keeps calls away from instances that answer with errors.",
+							Ref:         ref(v1alpha1.Outliers{}.OpenAPIModelName()),
+						},
+					},
+					"calls": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "calls lists the services that this one calls. The status names those with a longer timeout than this service's.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 				},
 				Required: []string{"service"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
+			v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Limits{}.OpenAPIModelName(), v1alpha1.Outliers{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.Route{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
 	}
 }
 
@@ -5678,7 +6182,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicyStatus(ref common.Refere
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has Reachable after callers first found no healthy endpoint.",
+							Description: "conditions has Ready. It also has Reachable, Supported and TimeoutsFit, each from the time at which it was first False.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6038,6 +6542,48 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Subset(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Subset is the instances with a version or with labels, and their part of the calls.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"version": {
+						SchemaProps: spec.SchemaProps{
+							Description: "version selects the instances with this value of the label version, or else of app.kubernetes.io/version.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"labels": {
+						SchemaProps: spec.SchemaProps{
+							Description: "labels selects the instances that have all of these labels.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"weight": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weight is their part of the calls, relative to the other weights in the list: 0 to 1000. It may be left out in a list of one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -6905,6 +7451,49 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationStatus(ref common.Referenc
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName(), v1alpha1.OwnedRange{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ValueMatch(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ValueMatch is a condition on a header or a parameter. At most one of exact, prefix and regex may be set. Without them, any value matches.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name of the header or the parameter.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"exact": {
+						SchemaProps: spec.SchemaProps{
+							Description: "exact is the whole value.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"prefix": {
+						SchemaProps: spec.SchemaProps{
+							Description: "prefix is the start of the value.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"regex": {
+						SchemaProps: spec.SchemaProps{
+							Description: "regex is a regular expression in the syntax of RE2 that matches the whole value.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
 	}
 }
 
