@@ -23,7 +23,8 @@ func (f From) Crosses(s *catalog.Service, c *catalog.ClusterEndpoints, port stri
 
 // behindGateways is like newCluster, for a cluster in another network. Networks may use the same addresses for different machines, so only
 // its gateways are compared with the addresses of other clusters.
-func (f From) behindGateways(s *catalog.Service, c *catalog.ClusterEndpoints, port string, taken map[netip.AddrPort]bool) *Cluster {
+func (f From) behindGateways(s *catalog.Service, c *catalog.ClusterEndpoints, port string, wanted func(catalog.Endpoint) bool,
+	taken map[netip.AddrPort]bool) *Cluster {
 	gateways := slices.DeleteFunc(slices.Clone(c.Gateways), func(g netip.AddrPort) bool { return taken[g] })
 	if len(gateways) == 0 {
 		return &Cluster{}
@@ -33,7 +34,7 @@ func (f From) behindGateways(s *catalog.Service, c *catalog.ClusterEndpoints, po
 	}
 	inside := *c
 	inside.Slices = c.Remote
-	m := newCluster(&inside, port, f.families(s), map[netip.AddrPort]bool{}, nil, f.Broken)
+	m := newCluster(&inside, port, wanted, f.families(s), map[netip.AddrPort]bool{}, nil, f.Broken)
 	m.Gateways = gateways
 	return m
 }

@@ -74,14 +74,8 @@ type Cluster struct {
 	weights               float64
 }
 
-// Tiers sorts the service's endpoints by preference: live ones, those of drained centers, silent ones, each by tier. An
-// address in several clusters counts once, in the most preferred one. Endpoints outside all tiers are omitted, and so
-// are empty tiers.
-func (f From) Tiers(s *catalog.Service, port string) []*Tier {
-	failover := defaultFailover()
-	if s.Policy != nil && len(s.Policy.Failover) > 0 && !f.Broken.has(BreakFailover) {
-		failover = s.Policy.Failover
-	}
+// sorted is like Chosen, for the endpoints that wanted accepts.
+func (f From) sorted(s *catalog.Service, port string, failover []v1alpha1.FailoverTier, wanted func(catalog.Endpoint) bool) []*Tier {
 	type placed struct {
 		tier   int
 		silent bool
@@ -104,9 +98,9 @@ func (f From) Tiers(s *catalog.Service, port string) []*Tier {
 		if f.Broken.has(BreakDuplicates) {
 			clear(taken)
 		}
-		m := newCluster(c.ClusterEndpoints, port, f.families(s), taken, ready, f.Broken)
+		m := newCluster(c.ClusterEndpoints, port, wanted, f.families(s), taken, ready, f.Broken)
 		if f.Crosses(s, c.ClusterEndpoints, port) {
-			m = f.behindGateways(s, c.ClusterEndpoints, port, taken)
+			m = f.behindGateways(s, c.ClusterEndpoints, port, wanted, taken)
 		}
 		if len(m.Endpoints) == 0 {
 			continue
@@ -149,13 +143,14 @@ func preferred(endpoints []catalog.Endpoint, families []modelpb.IPFamily) []cata
 	return slices.DeleteFunc(endpoints, other)
 }
 
-func newCluster(c *catalog.ClusterEndpoints, port string, families []modelpb.IPFamily, taken, ready map[netip.AddrPort]bool, broken Breakage) *Cluster {
+func newCluster(c *catalog.ClusterEndpoints, port string, wanted func(catalog.Endpoint) bool, families []modelpb.IPFamily,
+	taken, ready map[netip.AddrPort]bool, broken Breakage) *Cluster {
 	m := &Cluster{Name: c.Cluster, Center: c.Center, Region: c.Region}
 	for e := range c.Endpoints(port) {
 		if e.State == modelpb.EndpointState_ENDPOINT_STATE_DRAINING && broken.has(BreakDraining) {
 			e.State = modelpb.EndpointState_ENDPOINT_STATE_READY
 		}
-		if !taken[netip.AddrPortFrom(e.Address, e.Port)] {
+		if wanted(e) && !taken[netip.AddrPortFrom(e.Address, e.Port)] {
 			m.Endpoints = append(m.Endpoints, e)
 		}
 	}
