@@ -50,8 +50,8 @@ func bareForms(before, now rendering, v View) ([]Resource, error) {
 	policy, policyErr := json.Marshal(now.service.Policy)
 	s := *now.service
 	s.Policy = nil
-	bareClusters, clustersErr := clusters(&s, v)
-	bareRoutes, _, routesErr := routes(&s, now.cells, v)
+	bareClusters, clustersErr := clusters(&s, now.pools, v)
+	bareRoutes, _, routesErr := routes(&s, now.cells, now.pools, v)
 	if err := errors.Join(policyErr, clustersErr, routesErr); err != nil {
 		return nil, err
 	}

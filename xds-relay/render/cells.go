@@ -6,25 +6,10 @@ import (
 
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
-)
-
-// reach says how well a cell can be reached at a port. Routes prefer the cell with the lowest value, wherever it is.
-type reach int
-
-const (
-	// reachReady means that the cell has ready endpoints in a live cluster.
-	reachReady reach = iota
-	// reachDrained means that it has ready endpoints, but in a drained center.
-	reachDrained
-	// reachSilent means that it has ready endpoints, but only in silent clusters.
-	reachSilent
-	// reachUnhealthy means that all its endpoints are unhealthy.
-	reachUnhealthy
-	// reachNone means that it has no endpoint that accepts new calls.
-	reachNone
 )
 
 // cellRendering contains the resources of a cell, and the cell as it was when they were rendered.
@@ -32,19 +17,28 @@ type cellRendering struct {
 	cell *catalog.Cell
 	// assignments and reaches have one element for each port.
 	assignments []Resource
-	reaches     []reach
+	reaches     []tiers.Reach
 }
 
 // cellName returns the name of a port's cluster and endpoints in a cell.
 func cellName(service string, p *modelpb.Port, cell string) string {
-	return portName(service, p) + "/" + cell
+	return pool{}.cluster(destination{service, p, cell})
+}
+
+// inCell returns the part of a service in a cell. Of the policy, only the split chooses endpoints there.
+func inCell(s *catalog.Service, cell *catalog.Cell) *catalog.Service {
+	part := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters}
+	if s.Policy != nil {
+		part.Policy = &v1alpha1.ServicePolicySpec{Split: s.Policy.Split}
+	}
+	return part
 }
 
 // renderCell renders a cell's endpoints. They are in one center, so they are the same for all callers. There is no failover to
 // other cells, because the ownership map decides where the calls for a shard may go.
 func renderCell(s *catalog.Service, cell *catalog.Cell, v View, b *builder) cellRendering {
 	out := cellRendering{cell: cell}
-	of := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters}
+	of := inCell(s, cell)
 	for _, p := range s.Ports {
 		all := v.from().Tiers(of, p.GetName())
 		r, err := assignment(cellName(s.Name, p, cell.Name), all, destination{s.Name, p, cell.Name}, v)
@@ -52,31 +46,16 @@ func renderCell(s *catalog.Service, cell *catalog.Cell, v View, b *builder) cell
 			b.err = err
 		}
 		out.assignments = append(out.assignments, r)
-		out.reaches = append(out.reaches, reachOf(all, v))
+		out.reaches = append(out.reaches, v.from().Reach(all))
 	}
 	return out
-}
-
-func reachOf(all []*tiers.Tier, v View) reach {
-	arranged, state := v.from().Arrange(all)
-	switch {
-	case len(arranged) == 0:
-		return reachNone
-	case state != modelpb.EndpointState_ENDPOINT_STATE_READY:
-		return reachUnhealthy
-	case arranged[0][0].Silent:
-		return reachSilent
-	case arranged[0][0].Drained:
-		return reachDrained
-	}
-	return reachReady
 }
 
 // cellAssignments renders the endpoints of all cells, and the empty assignment for refused calls. It reuses the endpoints of cells
 // that have not changed.
 func cellAssignments(before rendering, s *catalog.Service, v View) ([]cellRendering, []Resource, error) {
 	var was []cellRendering
-	if before.service != nil && portsAlike(before.service, s) {
+	if before.service != nil && portsAlike(before.service, s) && policiesAlike(before.service, s) {
 		was = before.cells
 	}
 	if slices.EqualFunc(was, s.Units.Cells, func(c cellRendering, cell *catalog.Cell) bool { return c.cell == cell }) &&
@@ -104,14 +83,14 @@ func cellAssignments(before rendering, s *catalog.Service, v View) ([]cellRender
 
 // cellClusters renders the clusters of all candidate cells, whether routes name them or not. So a switchover never needs a new name
 // (rule 1).
-func cellClusters(s *catalog.Service, p *modelpb.Port, v View, b *builder) {
+func cellClusters(s *catalog.Service, p *modelpb.Port, all pools, v View, b *builder) {
 	for _, cell := range s.Units.Cells {
 		if v.broken.has(breakUnnamed) && !slices.ContainsFunc(s.Units.Ranges, func(r catalog.Range) bool {
 			return slices.Contains(r.Cells, cell.Name)
 		}) {
 			continue
 		}
-		b.add(v.cluster(cellName(s.Name, p, cell.Name), s, p))
+		poolClusters(s, destination{s.Name, p, cell.Name}, all, v, b)
 	}
 }
 

@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -51,23 +52,37 @@ func gatewayRoutes(config *routev3.RouteConfiguration, s *catalog.Service, p *mo
 	retry.RetriableHeaders = []*routev3.HeaderMatcher{presence(HeaderCell, true)}
 	retry.RefreshClusterOnRetry = true
 	retry.RetryPriority = nil // it would apply the priorities of one cluster to another
-	for _, r := range host.GetRoutes() {
+	return nil
+}
+
+// followGuards lets the routes of a service with units send a refused request to the cell that the guard names.
+func followGuards(config *routev3.RouteConfiguration) error {
+	for _, r := range config.GetVirtualHosts()[0].GetRoutes() {
 		// The routes for HeaderCell never match here. They keep their form, in which Clusters finds every cell.
 		named := slices.ContainsFunc(r.GetMatch().GetHeaders(), func(h *routev3.HeaderMatcher) bool { return h.GetName() == HeaderCell })
-		if r.GetRoute() == nil || named || refuses(r) {
+		action := r.GetRoute()
+		if action == nil || named || refuses(r) {
 			continue
 		}
-		groups, err := pack(&groupv3.PriorityGroupClusterSpecifier{
-			OverrideMetadataNamespace: retryNamespace,
-			PriorityGroups: []*groupv3.PriorityGroup{{
-				Name: "owner", Clusters: []*groupv3.ClusterWeight{{ClusterName: r.GetRoute().GetCluster(), Weight: wrapperspb.UInt32(1)}},
-			}},
-		})
+		// gatewayretry.lua appends the cell to the route's name. A request that was split goes to the usual instances there.
+		r.Name = config.GetName()
+		owner := &groupv3.PriorityGroup{Name: "owner"}
+		if cluster := action.GetCluster(); cluster != "" {
+			r.Name = cluster[:strings.LastIndexByte(cluster, '/')]
+			owner.Clusters = []*groupv3.ClusterWeight{{ClusterName: cluster, Weight: wrapperspb.UInt32(1)}}
+		}
+		for _, c := range action.GetWeightedClusters().GetClusters() {
+			owner.Clusters = append(owner.Clusters, &groupv3.ClusterWeight{ClusterName: c.GetName(), Weight: c.GetWeight()})
+		}
+		specifier := &groupv3.PriorityGroupClusterSpecifier{OverrideMetadataNamespace: retryNamespace, PriorityGroups: []*groupv3.PriorityGroup{owner}}
+		if sticky := action.GetWeightedClusters().GetUseHashPolicy(); sticky != nil {
+			specifier.RandomValueSpecifier = &groupv3.PriorityGroupClusterSpecifier_UseHashPolicy{UseHashPolicy: sticky}
+		}
+		groups, err := pack(specifier)
 		if err != nil {
 			return err
 		}
-		r.Name = config.GetName() // gatewayretry.lua appends the cell
-		r.GetRoute().ClusterSpecifier = &routev3.RouteAction_InlineClusterSpecifierPlugin{InlineClusterSpecifierPlugin: &routev3.ClusterSpecifierPlugin{
+		action.ClusterSpecifier = &routev3.RouteAction_InlineClusterSpecifierPlugin{InlineClusterSpecifierPlugin: &routev3.ClusterSpecifierPlugin{
 			Extension: &corev3.TypedExtensionConfig{Name: "envoy.router.cluster_specifier_plugin.priority_group", TypedConfig: groups},
 		}}
 	}

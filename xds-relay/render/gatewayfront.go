@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ import (
 
 // frontName names the scope and the routes of the front. No service has this name.
 const frontName = "_front"
+
+// headerWantedLane keeps the lane that a request from outside asks for, until the front has checked the caller's address.
+const headerWantedLane = "pentad-wanted-lane"
 
 //go:embed gatewayfront.lua
 var frontScript string
@@ -47,7 +51,7 @@ func Front(services []catalog.Public) ([]Resource, error) {
 			}
 		}
 	}
-	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(keyTables(keyed) + frontScript)}})
+	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(keyTables(keyed) + laneTable(services) + frontScript)}})
 	config := &routev3.RouteConfiguration{
 		Name: frontName, IgnorePortInHostMatching: true, TypedPerFilterConfig: map[string]*anypb.Any{filterFront: script},
 	}
@@ -120,6 +124,34 @@ func keyTables(specs map[string]*v1alpha1.UnitizationSpec) string {
 			fmt.Fprintf(&out, "[%s]=%d,", luaString(o.Key), o.Shard)
 		}
 		out.WriteString("}},\n")
+	}
+	out.WriteString("}\n")
+	return out.String()
+}
+
+// laneTable returns the Lua table with the ranges of addresses that may choose a lane, by service. A range is its version of IP, a colon,
+// and its bits.
+func laneTable(services []catalog.Public) string {
+	var out strings.Builder
+	out.WriteString("local lanes_from = {\n")
+	for _, s := range services {
+		if len(s.Gateway.LanesFrom) == 0 {
+			continue
+		}
+		fmt.Fprintf(&out, "[%s] = {", luaString(s.Service))
+		for _, text := range s.Gateway.LanesFrom {
+			if from, err := netip.ParsePrefix(text); err == nil {
+				bits := []byte("6:")
+				if from.Addr().Is4() {
+					bits = []byte("4:")
+				}
+				for _, b := range from.Addr().AsSlice() {
+					bits = fmt.Appendf(bits, "%08b", b)
+				}
+				fmt.Fprintf(&out, `"%s",`, bits[:2+from.Bits()])
+			}
+		}
+		out.WriteString("},\n")
 	}
 	out.WriteString("}\n")
 	return out.String()

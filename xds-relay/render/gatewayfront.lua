@@ -1,4 +1,5 @@
--- Names the service of a request, and computes its shard as unitization/route does. The table `unitizations` precedes this text.
+-- Names the service of a request, and computes its shard as unitization/route does. The tables `unitizations` and `lanes_from`
+-- precede this text.
 -- Requests come from anywhere, so each pattern here takes linear time.
 
 local longest_key = 256
@@ -95,6 +96,35 @@ local function shard_of(key, unitization)
   return unitization.overrides[key] or shard
 end
 
+-- Returns the binary digits of the numbers in a text.
+local function binary(text, base, width)
+  local digits = {}
+  for number in text:gmatch("%x+") do
+    for i = width - 1, 0, -1 do digits[#digits + 1] = math.floor(tonumber(number, base) / 2 ^ i) % 2 end
+  end
+  return table.concat(digits)
+end
+
+-- Returns an address with a port, such as 192.0.2.1:80 or [2001:db8::1]:80, in the form of the ranges in lanes_from.
+local function bits_of(address)
+  local four = address:match("%d+%.%d+%.%d+%.%d+")
+  if four then return "4:" .. binary(four, 10, 8) end
+  local six = address:match("^%[([%x:]*)") or ""
+  local head, tail = six:match("^(.*)::(.*)$")
+  head, tail = binary(head or six, 16, 16), binary(tail or "", 16, 16)
+  return "6:" .. head .. ("0"):rep(128 - #head - #tail) .. tail
+end
+
+local function choose_lane(handle, headers, service)
+  local lane = headers:get("pentad-wanted-lane")
+  if not lane then return end
+  headers:remove("pentad-wanted-lane")
+  local caller = bits_of(handle:streamInfo():downstreamRemoteAddress())
+  for _, range in ipairs(lanes_from[service] or {}) do
+    if caller:sub(1, #range) == range then return headers:replace("x-pentad-lane", lane) end
+  end
+end
+
 function envoy_on_request(handle)
   local headers = handle:headers()
   local service, name = handle:streamInfo():routeName():match("^(%S+) ?(.*)")
@@ -110,5 +140,6 @@ function envoy_on_request(handle)
         '{"error":{"message":"pentad: ' .. wrong .. '","reason":"BAD_SHARD","status":"FAILED_PRECONDITION"}}\n')
     end
   end
+  choose_lane(handle, headers, service)
   headers:replace("x-pentad-service", service) -- Envoy then chooses the route again
 end

@@ -140,6 +140,7 @@ func openListener(name string, at netip.AddrPort, manager *anypb.Any, chain *lis
 // withoutOurHeaders removes the headers of Pentad that a caller has set, before Envoy chooses any route. Each request begins at the front.
 func withoutOurHeaders() *earlyv3.HeaderMutation {
 	return &earlyv3.HeaderMutation{Mutations: []*mutationv3.HeaderMutation{
+		addHeader(headerWantedLane, "%REQ(x-pentad-lane)%", overwrite),
 		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
 			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
 		}}},

@@ -31,7 +31,7 @@ func unavailable() (*anypb.Any, error) {
 }
 
 func abort(every *faultv3.FaultAbort) (*anypb.Any, error) {
-	every.Percentage = &typev3.FractionalPercent{Numerator: 100, Denominator: typev3.FractionalPercent_HUNDRED}
+	every.Percentage = percent(100)
 	return pack(&faultv3.HTTPFault{Abort: every})
 }
 
@@ -52,8 +52,11 @@ func readPaths(reads []string) []*routev3.RouteMatch {
 	return out
 }
 
-// refuses reports whether a route refuses its calls.
-func refuses(r *routev3.Route) bool { return r.GetTypedPerFilterConfig()[filterFault] != nil }
+// refuses reports whether a route refuses its calls, because of their shard. The faults of policies have a status of HTTP instead.
+func refuses(r *routev3.Route) bool {
+	config, fault := r.GetTypedPerFilterConfig()[filterFault], &faultv3.HTTPFault{}
+	return config != nil && config.UnmarshalTo(fault) == nil && fault.GetAbort().GetGrpcStatus() == failedPrecondition
+}
 
 // isRead reports whether a route is for declared read methods: all other routes match any path, or come from httpReads.
 func isRead(r *routev3.Route) bool {
@@ -91,4 +94,11 @@ func within(header string, start, end int) *routev3.HeaderMatcher {
 	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: &routev3.HeaderMatcher_RangeMatch{
 		RangeMatch: &typev3.Int64Range{Start: int64(start), End: int64(end)},
 	}}
+}
+
+// regexMatch is like matching, in the older form. For MOSN, it is enough that a part of the value matches.
+func regexMatch(header, expression string) *routev3.HeaderMatcher {
+	//lint:ignore SA1019 these data planes need the older form
+	match := &routev3.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: &matcherv3.RegexMatcher{Regex: expression}}
+	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: match}
 }

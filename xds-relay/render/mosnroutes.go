@@ -5,7 +5,6 @@ import (
 	"time"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -51,7 +50,7 @@ func mosnMatch(match *routev3.RouteMatch) *routev3.RouteMatch {
 	out := &routev3.RouteMatch{PathSpecifier: match.GetPathSpecifier()}
 	for _, h := range match.GetHeaders() {
 		if shards := h.GetRangeMatch(); shards != nil {
-			out.Headers = append(out.Headers, mosnRegex(h.GetName(), numbersIn(shards)))
+			out.Headers = append(out.Headers, regexMatch(h.GetName(), numbersIn(shards)))
 		} else {
 			out.Headers = append(out.Headers, exactMatch(h.GetName(), h.GetStringMatch().GetExact()))
 		}
@@ -66,17 +65,17 @@ func mosnReads(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch 
 	}
 	out := []*routev3.RouteMatch{also(read, exactMatch(":method", "GET")), also(read, exactMatch(":method", "HEAD"))}
 	if model.HTTPVersion(p) != 1 {
-		out = append(out, also(read, mosnRegex("content-type", "^application/grpc")))
+		out = append(out, also(read, regexMatch("content-type", "^application/grpc")))
 	}
 	if !mayBeRPC(p) {
 		return out
 	}
 	service, method := rpcName(read)
 	// SOFARPC appends a version to the interface.
-	call := also(also(anyPath(), read.GetHeaders()...), mosnRegex("service", "^"+regexp.QuoteMeta(service)+"(?::|$)"))
+	call := also(also(anyPath(), read.GetHeaders()...), regexMatch("service", "^"+regexp.QuoteMeta(service)+"(?::|$)"))
 	for _, header := range []string{"method", "sofa_head_method_name"} { // Dubbo, SOFARPC
 		if method == "" {
-			out = append(out, also(call, mosnRegex(header, ".")))
+			out = append(out, also(call, regexMatch(header, ".")))
 		} else {
 			out = append(out, also(call, exactMatch(header, method)))
 		}
@@ -107,11 +106,4 @@ func mosnForward(match *routev3.RouteMatch, to *routev3.RouteAction) *routev3.Ro
 // mosnRefuse answers with a status of HTTP, which MOSN translates for Dubbo and Bolt. A body would corrupt the answers of these.
 func mosnRefuse(match *routev3.RouteMatch, status uint32) *routev3.Route {
 	return &routev3.Route{Match: match, Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: status}}}
-}
-
-// mosnRegex matches a header whose value contains a match of the expression.
-func mosnRegex(header, expression string) *routev3.HeaderMatcher {
-	//lint:ignore SA1019 MOSN doesn't read string_match
-	match := &routev3.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: &matcherv3.RegexMatcher{Regex: expression}}
-	return &routev3.HeaderMatcher{Name: header, HeaderMatchSpecifier: match}
 }

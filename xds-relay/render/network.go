@@ -13,6 +13,7 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
@@ -54,15 +55,17 @@ func proxyFilters(routing *routerv3.Router) ([]*hcmv3.HttpFilter, error) {
 	}
 	naming, namingErr := filter("pentad.destination", &headersv3.HeaderMutation{Mutations: &headersv3.Mutations{RequestMutations: changes}})
 	codec, codecErr := filter("envoy.filters.http.upstream_codec", &codecv3.UpstreamCodec{})
-	if err := errors.Join(namingErr, codecErr); err != nil {
+	first, firstErr := policyFilters()
+	if err := errors.Join(namingErr, codecErr, firstErr); err != nil {
 		return nil, err
 	}
 	routing.UpstreamHttpFilters = append(routing.UpstreamHttpFilters, naming, codec)
-	return clientFilters(routing)
+	last, err := clientFilters(routing)
+	return append(first, last...), err
 }
 
 // onlyIn returns the part of a service that the gateways of a cluster serve: its endpoints and cells there. So no call takes a second hop.
-// The policy is left out, because the caller has applied it. A cluster without spec.gateways is closed.
+// A cluster without spec.gateways is closed.
 func onlyIn(cluster string, s *catalog.Service) *catalog.Service {
 	own := func(all []catalog.ClusterEndpoints) []catalog.ClusterEndpoints {
 		return slices.DeleteFunc(slices.Clone(all), func(c catalog.ClusterEndpoints) bool { return c.Cluster != cluster || len(c.Gateways) == 0 })
@@ -71,6 +74,7 @@ func onlyIn(cluster string, s *catalog.Service) *catalog.Service {
 	if len(part.Clusters) == 0 {
 		return part
 	}
+	part.Policy = choiceOf(s.Policy)
 	part.Ports = slices.DeleteFunc(slices.Clone(s.Ports), func(p *modelpb.Port) bool { return !tiers.GatewaysCarry(p) })
 	if s.Units != nil {
 		units := *s.Units
@@ -81,6 +85,18 @@ func onlyIn(cluster string, s *catalog.Service) *catalog.Service {
 				units.Cells = append(units.Cells, &here)
 			}
 		}
+	}
+	return part
+}
+
+// choiceOf returns the part of a policy that chooses among endpoints, or nil if there is none. The caller has applied the rest.
+func choiceOf(policy *v1alpha1.ServicePolicySpec) *v1alpha1.ServicePolicySpec {
+	if policy == nil || len(policy.Split)+len(policy.Routes) == 0 && policy.HashHeader == "" && policy.Outliers == nil {
+		return nil
+	}
+	part := &v1alpha1.ServicePolicySpec{Split: policy.Split, HashHeader: policy.HashHeader, Outliers: policy.Outliers}
+	for _, r := range policy.Routes {
+		part.Routes = append(part.Routes, v1alpha1.Route{Match: r.Match, Split: r.Split})
 	}
 	return part
 }

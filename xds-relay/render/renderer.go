@@ -122,12 +122,15 @@ func (r *Renderer) Failed() []Failure {
 }
 
 // Refused returns the services with units to which every call is refused, with the reason, sorted by name. Either the owner of
-// their shards is unknown, or there would be too many routes. It checks all services.
+// their shards is unknown, or there would be too many routes. It also returns those whose lanes or routes are left out, without
+// ErrRefused. It checks all services.
 func (r *Renderer) Refused() []Failure {
 	var out []Failure
 	for name, now := range r.served {
 		if now.refused != "" {
 			out = append(out, Failure{Service: name, Err: fmt.Errorf("%w: %s", ErrRefused, now.refused)})
+		} else if now.reduced != "" {
+			out = append(out, Failure{Service: name, Err: errors.New(now.reduced)})
 		}
 	}
 	slices.SortFunc(out, func(a, b Failure) int { return cmp.Compare(a.Service, b.Service) })

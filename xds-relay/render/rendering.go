@@ -11,17 +11,17 @@ import (
 type rendering struct {
 	service *catalog.Service
 	// A resource comes before those that name it.
-	assignments, clusters, routes, listeners []Resource
+	assignments, poolAssignments, clusters, routes, listeners []Resource
 	// bare contains the records of bare forms. Only a Renderer adds them.
 	bare []Resource
 	// cells belong to a service with units, in the order of its Units.Cells.
 	cells []cellRendering
-	// refused is the reason why all calls are refused, or empty.
-	refused string
+	pools pools
+	troubles
 }
 
 func (r rendering) parts() [][]Resource {
-	return [][]Resource{r.assignments, r.clusters, r.routes, r.listeners, r.bare}
+	return [][]Resource{r.assignments, r.poolAssignments, r.clusters, r.routes, r.listeners, r.bare}
 }
 
 // all returns all resources. A resource comes before those that name it.
@@ -37,26 +37,27 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 	if v.Class == ClassGateway {
 		var refused string
 		if s, refused = public(s); len(s.Ports) == 0 {
-			return rendering{service: s, refused: refused}, nil
+			return rendering{service: s, troubles: troubles{refused: refused}}, nil
 		}
 	}
 	if v.Class == ClassNetworkGateway {
 		s = onlyIn(v.Cluster, s)
 	}
 	now := rendering{service: s}
-	same := likenessOf(before, s, v)
-	var errs [4]error
+	var errs [5]error
+	now.pools, now.poolAssignments, errs[4] = renderPools(s, v)
+	same := likenessOf(before, now, v)
 	if v.hasUnits(s) {
 		now.cells, now.assignments, errs[0] = cellAssignments(before, s, v)
 	} else {
 		now.assignments, errs[0] = assignments(s, v)
 	}
 	if now.clusters = before.clusters; !same.clusters {
-		now.clusters, errs[1] = clusters(s, v)
+		now.clusters, errs[1] = clusters(s, now.pools, v)
 	}
-	if now.routes, now.refused = before.routes, before.refused; !same.routes ||
+	if now.routes, now.troubles = before.routes, before.troubles; !same.routes ||
 		!reachesAlike(before.cells, now.cells) && !v.broken.has(breakStale) {
-		now.routes, now.refused, errs[2] = routes(s, now.cells, v)
+		now.routes, now.troubles, errs[2] = routes(s, now.cells, now.pools, v)
 	}
 	if now.listeners = before.listeners; !same.listeners {
 		now.listeners, errs[3] = listeners(s, v)
@@ -70,12 +71,13 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 // likeness says which parts of a rendering have not changed. Routes also depend on which cells can be reached.
 type likeness struct{ clusters, routes, listeners bool }
 
-func likenessOf(before rendering, s *catalog.Service, v View) likeness {
+func likenessOf(before, now rendering, v View) likeness {
+	s := now.service
 	if before.service == nil {
 		return likeness{}
 	}
 	ports := portsAlike(before.service, s)
-	shape := ports && before.service.Policy == s.Policy && v.hasUnits(before.service) == v.hasUnits(s)
+	shape := ports && policiesAlike(before.service, s) && before.pools.alike(now.pools) && v.hasUnits(before.service) == v.hasUnits(s)
 	balanced := v.balancing(before.service) == v.balancing(s)
 	return likeness{
 		listeners: ports,

@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -32,7 +33,8 @@ const connectTimeout = 2 * time.Second
 //
 //	Cluster, and its endpoints orders:grpc/rz01.hz-a, orders:admin/rz01.hz-a
 //
-// In this case orders:grpc has no endpoints, and refused calls are routed to it.
+// In this case orders:grpc has no endpoints, and refused calls are routed to it. Lanes and policies add clusters for pools, such as
+// orders:grpc|lane:blue and orders:grpc|version=v2/rz01.hz-a.
 //
 // A resource comes before those that name it: endpoints, clusters, routes, listeners. The result contains every resource that a
 // route names.
@@ -56,31 +58,54 @@ func assignments(s *catalog.Service, v View) ([]Resource, error) {
 	return b.done(s)
 }
 
-// clusters renders the clusters of each port. They depend on ports, policy and candidate cells, and for MOSN on weights.
-func clusters(s *catalog.Service, v View) ([]Resource, error) {
+// clusters renders the clusters of each port. They depend on ports, policy, pools and candidate cells, and for MOSN on weights.
+func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 	b := builder{}
 	for _, p := range s.Ports {
-		b.add(v.cluster(portName(s.Name, p), s, p))
 		if v.hasUnits(s) {
-			cellClusters(s, p, v, &b)
+			b.add(v.cluster(portName(s.Name, p), s, p, poolState{}))
+			cellClusters(s, p, all, v, &b)
+		} else {
+			poolClusters(s, destination{s.Name, p, ""}, all, v, &b)
 		}
 	}
 	return b.done(s)
 }
 
-// routes renders the routes of each port. Without units, they depend on ports and policy. With units, they also depend on the
-// ownership map, and on how well the view can reach each cell. refused is the reason why all calls are refused, or empty.
-func routes(s *catalog.Service, cells []cellRendering, v View) (_ []Resource, refused string, _ error) {
+// poolClusters renders the cluster of each pool at a destination.
+func poolClusters(s *catalog.Service, to destination, all pools, v View, b *builder) {
+	for _, p := range append([]pool{{}}, all.all...) {
+		name := p.cluster(to)
+		b.add(v.cluster(name, s, to.port, all.states[name]))
+	}
+}
+
+// troubles says what is wrong with the routes of a service. The fields are empty if nothing is.
+type troubles struct {
+	// refused is the reason why all calls are refused.
+	refused string
+	// reduced says what the routes leave out.
+	reduced string
+}
+
+// routes renders the routes of each port. They depend on ports, policy and pools. With units, they also depend on the ownership map,
+// and on how well the view can reach each cell.
+func routes(s *catalog.Service, cells []cellRendering, all pools, v View) (_ []Resource, found troubles, _ error) {
 	b := builder{}
+	if all.leftOut > 0 {
+		found.reduced = fmt.Sprintf("the %d lanes after %q get no calls, because a service may have %d", all.leftOut, all.lanes[maxLanes-1], maxLanes)
+	}
 	for i, p := range s.Ports {
-		if !v.hasUnits(s) {
-			plainRoute(s, p, v, &b)
-			continue
+		f := &refiner{view: v, service: s, port: p, pools: all}
+		if v.hasUnits(s) {
+			found.refused = cmp.Or(found.refused, unitRoute(s, i, cells, f, &b))
+		} else {
+			plainRoute(f, &b)
 		}
-		refused = cmp.Or(refused, unitRoute(s, i, cells, v, &b))
+		found.reduced = cmp.Or(f.reduced, found.reduced)
 	}
 	resources, err := b.done(s)
-	return resources, refused, err
+	return resources, found, err
 }
 
 // listeners renders the names by which callers know the service. They depend only on its ports.
@@ -116,6 +141,11 @@ func portsAlike(a, b *catalog.Service) bool {
 	})
 }
 
+// policiesAlike compares pointers first. Only the policies for network gateways are copies.
+func policiesAlike(a, b *catalog.Service) bool {
+	return a.Policy == b.Policy || reflect.DeepEqual(a.Policy, b.Policy)
+}
+
 // portName returns the name of a port's route, cluster and endpoints. It is unique, because service names contain no colon.
 func portName(service string, p *modelpb.Port) string { return service + ":" + p.GetName() }
 
@@ -137,45 +167,67 @@ func (b *builder) done(s *catalog.Service) ([]Resource, error) {
 	return b.resources, nil
 }
 
+// fail records an error, unless it is nil.
+func (b *builder) fail(err error) { b.err = cmp.Or(b.err, err) }
+
 func (b *builder) add(r Resource, err error) {
-	if err != nil {
-		b.err = err
-	}
-	if b.err == nil {
+	if b.fail(err); b.err == nil {
 		b.resources = append(b.resources, r)
 	}
 }
 
-func plainRoute(s *catalog.Service, p *modelpb.Port, v View, b *builder) {
-	name := portName(s.Name, p)
+func plainRoute(f *refiner, b *builder) {
+	name := portName(f.service.Name, f.port)
 	action := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: name}}
-	setTimeout(action, s.Policy)
-	config := routeConfiguration(name, &routev3.Route{
-		Match:  anyPath(),
-		Action: &routev3.Route_Route{Route: action},
-	})
-	v.addRoutes(b, config, s, p, Name{TypeCluster, name}, Name{TypeEndpoint, name})
+	setTimeout(action, f.service.Policy)
+	f.addRoutes(b, routeConfiguration(name, &routev3.Route{Match: anyPath(), Action: &routev3.Route_Route{Route: action}}))
 }
 
-// addRoutes converts the routes of a port, which suit gRPC clients, for the class of the view, and adds the result. It changes config.
-func (v View) addRoutes(b *builder, config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port, needs ...Name) {
-	host := config.GetVirtualHosts()[0]
-	switch v.Class {
+// addRoutes converts the routes of a port, which suit gRPC clients, for the class of the view. It refines them, and adds the result. It
+// changes config.
+func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
+	s, host, class := f.service, config.GetVirtualHosts()[0], f.view.Class
+	// Of all that refines routes, Dubbo and MOSN follow only lanes.
+	onlyLanes := func() []*routev3.Route {
+		routes, err := f.refine(host.GetRoutes(), []rule{{}})
+		b.fail(err)
+		return routes
+	}
+	if class.isEnvoy() && class != ClassGateway && mayBeRPC(f.port) {
+		generic := routeConfiguration(config.GetName(), onlyLanes()...)
+		generic.Metadata = config.GetMetadata()
+		b.add(genericRoutes(generic, needsOf(generic)...))
+	}
+	switch class {
 	case ClassEnvoy, ClassNetworkGateway:
-		if mayBeRPC(p) {
-			b.add(genericRoutes(config, needs...))
-		}
-		if err := envoyRoutes(host, s, p); err != nil {
-			b.err = err
-		}
+		b.fail(envoyRoutes(host, s, f.port))
 	case ClassGateway:
-		if err := gatewayRoutes(config, s, p); err != nil {
-			b.err = err
-		}
-	case ClassMOSN:
-		host.Routes = mosnRoutes(host.GetRoutes(), s, p)
+		b.fail(gatewayRoutes(config, s, f.port))
+	}
+	if class == ClassMOSN {
+		host.Routes = mosnRoutes(onlyLanes(), s, f.port)
+	} else {
+		var err error
+		f.retries = host.GetRetryPolicy()
+		host.Routes, err = f.refine(host.GetRoutes(), f.view.rulesOf(s))
+		b.fail(err)
+	}
+	needs := needsOf(config)
+	if class.isEnvoy() {
+		b.fail(proxyPolicy(host, s.Policy))
+	}
+	if class == ClassGateway && s.Units != nil {
+		b.fail(followGuards(config))
 	}
 	b.add(encode(TypeRoute, config.GetName(), config, needs...))
+}
+
+// needsOf returns the clusters to which routes send calls, and their endpoints.
+func needsOf(config *routev3.RouteConfiguration) (needs []Name) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(clustersIn(config)))) {
+		needs = append(needs, Name{TypeCluster, name}, Name{TypeEndpoint, name})
+	}
+	return needs
 }
 
 // setTimeout limits the duration of a whole call. gRPC uses max_stream_duration, where grpc_timeout_header_max lets a shorter
@@ -185,7 +237,10 @@ func setTimeout(action *routev3.RouteAction, policy *v1alpha1.ServicePolicySpec)
 	if policy == nil || policy.Timeouts == nil || policy.Timeouts.Request == nil || policy.Timeouts.Request.Duration <= 0 {
 		return
 	}
-	request := policy.Timeouts.Request.Duration
+	setDuration(action, policy.Timeouts.Request.Duration)
+}
+
+func setDuration(action *routev3.RouteAction, request time.Duration) {
 	action.Timeout = durationpb.New(request)
 	action.MaxStreamDuration = &routev3.RouteAction_MaxStreamDuration{
 		MaxStreamDuration:    durationpb.New(request),
@@ -217,8 +272,8 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 	return connectTimeout
 }
 
-// cluster renders the cluster of a port, or of one of its cells.
-func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port) (Resource, error) {
+// cluster renders the cluster of a pool.
+func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, state poolState) (Resource, error) {
 	c := edsCluster(name, connectTimeoutOf(s))
 	c.LbPolicy = v.balancing(s)
 	if v.Class.isEnvoy() {
@@ -226,6 +281,7 @@ func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port) (Resourc
 			return Resource{}, err
 		}
 	}
+	v.limit(c, s.Policy, state)
 	return encode(TypeCluster, name, c, Name{TypeEndpoint, name})
 }
 

@@ -52,19 +52,10 @@ type way struct {
 //  4. everything else is refused, including calls without a shard.
 //
 // The returned reason says why all calls to the port are refused. Otherwise it is empty.
-func unitRoute(s *catalog.Service, i int, cells []cellRendering, v View, b *builder) string {
+func unitRoute(s *catalog.Service, i int, cells []cellRendering, f *refiner, b *builder) string {
 	name := portName(s.Name, s.Ports[i])
-	needs := []Name{{TypeCluster, name}, {TypeEndpoint, name}}
-	t := unitTable{service: s, port: i, cells: cells, view: v}
+	t := unitTable{service: s, port: i, cells: cells, view: f.view}
 	routes, reason := t.routes()
-	if reason == "" {
-		for _, c := range cells {
-			cell := cellName(s.Name, s.Ports[i], c.cell.Name)
-			needs = append(needs, Name{TypeCluster, cell}, Name{TypeEndpoint, cell})
-		}
-	} else {
-		routes = nil
-	}
 	last, err := t.refuse(name)
 	if err != nil {
 		b.err = err
@@ -74,7 +65,7 @@ func unitRoute(s *catalog.Service, i int, cells []cellRendering, v View, b *buil
 	if since := s.Units.Since(); since > 0 && reason == "" {
 		config.Metadata = sinceMetadata(since)
 	}
-	v.addRoutes(b, config, s, s.Ports[i], needs...)
+	f.addRoutes(b, config)
 	return reason
 }
 
@@ -295,15 +286,23 @@ func Clusters(typeURL string, body []byte) []string {
 }
 
 // httpClusters returns the clusters that an encoded RouteConfiguration names.
-func httpClusters(encoded []byte) (names []string) {
+func httpClusters(encoded []byte) []string {
 	config := &routev3.RouteConfiguration{}
 	if proto.Unmarshal(encoded, config) != nil {
 		return nil
 	}
+	return clustersIn(config)
+}
+
+// clustersIn returns the clusters to which routes send calls. Copies of calls don't count, because nothing waits for them.
+func clustersIn(config *routev3.RouteConfiguration) (names []string) {
 	for _, host := range config.GetVirtualHosts() {
 		for _, r := range host.GetRoutes() {
 			if name := r.GetRoute().GetCluster(); name != "" {
 				names = append(names, name)
+			}
+			for _, c := range r.GetRoute().GetWeightedClusters().GetClusters() {
+				names = append(names, c.GetName())
 			}
 		}
 	}

@@ -123,6 +123,7 @@ type exportedHost struct {
 	Ports  map[string]uint32 `json:"ports"`
 	State  string            `json:"state"`
 	Weight uint32            `json:"weight"`
+	Labels map[string]string `json:"labels"`
 }
 
 var grpcPort = []exportPort{{Name: "grpc", Number: 9000, Protocol: "GRPC"}}
@@ -150,6 +151,9 @@ func (w *world) export(service string, e export) {
 	}
 	for _, h := range e.Endpoints {
 		out := &modelpb.Endpoint{Address: h.Address, Weight: h.Weight, State: stateOf(w.t, h.State)}
+		if h.Labels != nil {
+			out.Details = &modelpb.EndpointDetails{Labels: h.Labels}
+		}
 		for _, p := range e.Ports {
 			out.Ports = append(out.Ports, h.Ports[p.Name])
 		}

@@ -82,6 +82,12 @@ resources:
           grpc_timeout_header_max: 2s
           max_stream_duration: 2s
         timeout: 0s
+      typed_per_filter_config:
+        pentad.deadline:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.LuaPerRoute
+          filter_context:
+            ms: 2000
+          name: pentad.deadline
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:
     fragments:

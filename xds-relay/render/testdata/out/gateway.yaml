@@ -227,6 +227,8 @@ resources:
             {kind = "claim", name = "sub", title = "the claim sub"},
           }, missing = "the request needs the key of its user in the header x-user-id or the cookie uid or the query uid or the path /api/*/Users/{key} or the claim sub", overrides = {["42"]=7,["\034]=1} --\092\010\229\188\160"]=8,}},
           }
+          local lanes_from = {
+          }
           -- gatewayfront.lua
   virtual_hosts:
   - domains:
@@ -295,6 +297,11 @@ resources:
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.http.early_header_mutation.header_mutation.v3.HeaderMutation
             mutations:
+            - append:
+                append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                header:
+                  key: pentad-wanted-lane
+                  value: '%REQ(x-pentad-lane)%'
             - remove_on_match:
                 key_matcher:
                   prefix: x-pentad-
@@ -332,6 +339,17 @@ resources:
         - name: pentad.front
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+        - name: pentad.rate
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
+            stat_prefix: rate
+        - name: pentad.deadline
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+            clear_route_cache: false
+            source_codes:
+              pentad.deadline:
+                inline_string: -- deadline.lua
         - name: envoy.filters.http.fault
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault

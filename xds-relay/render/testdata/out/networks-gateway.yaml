@@ -268,6 +268,17 @@ resources:
                   key: x-pentad-service
                   value: '%REQ(:authority)%'
         http_filters:
+        - name: pentad.rate
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
+            stat_prefix: rate
+        - name: pentad.deadline
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+            clear_route_cache: false
+            source_codes:
+              pentad.deadline:
+                inline_string: -- deadline.lua
         - name: envoy.filters.http.fault
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault

@@ -1,0 +1,119 @@
+package render
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/federation/tiers"
+)
+
+// Defaults of the fields of a policy.
+const (
+	retryPercent    = 20
+	retriesAlways   = 10
+	outlierCalls    = 10
+	outlierInterval = 10 * time.Second
+	ejectFor        = 30 * time.Second
+)
+
+// limit applies the hash, the circuit breaker, the budget of retries and the outlier detection of a policy to a cluster.
+func (v View) limit(c *clusterv3.Cluster, policy *v1alpha1.ServicePolicySpec, state poolState) {
+	if policy == nil || v.Class == ClassMOSN {
+		return
+	}
+	if policy.HashHeader != "" {
+		c.LbPolicy = clusterv3.Cluster_RING_HASH
+	}
+	limits, most := cmp.Or(policy.Limits, &v1alpha1.Limits{}), c.GetCircuitBreakers().GetThresholds()[0]
+	if limits.Calls > 0 {
+		most.MaxRequests, most.MaxPendingRequests = wrapperspb.UInt32(uint32(limits.Calls)), wrapperspb.UInt32(uint32(limits.Calls))
+	}
+	if limits.Connections > 0 && v.Class.isEnvoy() {
+		most.MaxConnections = wrapperspb.UInt32(uint32(limits.Connections))
+	}
+	if v.Class.isEnvoy() && (limits.RetryPercent > 0 || hasRetries(policy)) {
+		most.RetryBudget = &clusterv3.CircuitBreakers_Thresholds_RetryBudget{
+			BudgetPercent: &typev3.Percent{Value: float64(cmp.Or(limits.RetryPercent, retryPercent))}, MinRetryConcurrency: wrapperspb.UInt32(retriesAlways),
+		}
+	}
+	if policy.Outliers != nil {
+		v.detectOutliers(c, policy.Outliers, state.ejectable)
+	}
+}
+
+func hasRetries(policy *v1alpha1.ServicePolicySpec) bool { return mostRetries(policy) > 0 }
+
+// mostRetries returns the highest count of retries in a policy.
+func mostRetries(policy *v1alpha1.ServicePolicySpec) (most int32) {
+	for _, r := range append(slices.Clone(policy.Routes), v1alpha1.Route{Retries: policy.Retries}) {
+		if r.Retries != nil {
+			most = max(most, r.Retries.Count)
+		}
+	}
+	return most
+}
+
+// detectOutliers ejects endpoints by the percentage of their errors (for gRPC: gRFC A50).
+func (v View) detectOutliers(c *clusterv3.Cluster, o *v1alpha1.Outliers, ejectable uint32) {
+	if c.OutlierDetection == nil {
+		c.OutlierDetection = &clusterv3.OutlierDetection{EnforcingSuccessRate: wrapperspb.UInt32(0)}
+	}
+	d, ejected := c.OutlierDetection, durationOr(o.EjectFor, ejectFor)
+	d.Interval = durationpb.New(durationOr(o.Interval, outlierInterval))
+	d.BaseEjectionTime, d.MaxEjectionTime = durationpb.New(ejected), durationpb.New(10*ejected)
+	d.FailurePercentageThreshold, d.EnforcingFailurePercentage = wrapperspb.UInt32(uint32(o.ErrorPercent)), wrapperspb.UInt32(100)
+	d.FailurePercentageRequestVolume = wrapperspb.UInt32(uint32(cmp.Or(o.MinCalls, outlierCalls)))
+	d.FailurePercentageMinimumHosts = wrapperspb.UInt32(2)
+	d.MaxEjectionPercent = wrapperspb.UInt32(ejectable)
+	if v.Class.isEnvoy() {
+		d.AlwaysEjectOneHost = wrapperspb.Bool(true)
+	}
+}
+
+func durationOr(d *metav1.Duration, otherwise time.Duration) time.Duration {
+	if d == nil {
+		return otherwise
+	}
+	return d.Duration
+}
+
+// ejectable returns the percentage of endpoints that is at most half of those in the smallest center, because a data plane has one limit for
+// all centers. One endpoint may always be ejected. The percentage changes in steps of a half, because Envoy replaces the connections of a
+// cluster that has changed.
+func ejectable(arranged [][]tiers.Share, state modelpb.EndpointState) uint32 {
+	total, byCenter := 0, map[string]int{}
+	for _, share := range slices.Concat(arranged...) {
+		for _, c := range share.Clusters {
+			n := 0
+			for _, e := range c.Endpoints {
+				if e.State == state {
+					n++
+				}
+			}
+			if n > 0 && len(c.Gateways) > 0 {
+				n = len(c.Gateways)
+			}
+			total, byCenter[c.Center] = total+n, byCenter[c.Center]+n
+		}
+	}
+	smallest := total
+	for _, n := range byCenter {
+		if n > 1 {
+			smallest = min(smallest, n)
+		}
+	}
+	percent := 50
+	for percent > 1 && percent*total > 50*smallest {
+		percent /= 2
+	}
+	return uint32(percent)
+}
