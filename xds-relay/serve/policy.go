@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
@@ -103,6 +104,12 @@ func (t *table) applyPolicies(b feed.Batch, now time.Time) []*feed.Record {
 	for p, old := range known {
 		if !old {
 			t.beginTrial(p, now)
+		}
+	}
+	// Routes that wait for a trial may name a cluster that is removed now, and removals never wait.
+	if slices.ContainsFunc(b.Records, func(r *feed.Record) bool { return r.Kind == ClusterType && r.Value == nil }) {
+		for p := range t.trials {
+			t.endTrial(p, now)
 		}
 	}
 	return others
