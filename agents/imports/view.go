@@ -44,9 +44,6 @@ func Importable(s *catalog.Service) (cache.ObjectName, bool) {
 	return at, ok && s.Units == nil && len(s.Ports) > 0
 }
 
-// anywhere is the failover order with which all clusters are preferred alike.
-var anywhere = &v1alpha1.ServicePolicySpec{Failover: []v1alpha1.FailoverTier{{Scope: v1alpha1.ScopeAny}}}
-
 // Chosen returns the clusters to which calls of a port go: the first tier with ready endpoints. The objects have no order of preference,
 // so the others are left out. If nothing is ready, it is the first tier that has endpoints.
 func (v View) Chosen(s *catalog.Service, port *modelpb.Port) []*tiers.Cluster {
@@ -55,7 +52,10 @@ func (v View) Chosen(s *catalog.Service, port *modelpb.Port) []*tiers.Cluster {
 		seen.Clusters = slices.DeleteFunc(slices.Clone(s.Clusters), func(c catalog.ClusterEndpoints) bool { return !serves(s, c.Cluster, port) })
 	}
 	if v.Spread == v1alpha1.SpreadAll {
-		seen.Policy = anywhere
+		seen.Policy = &v1alpha1.ServicePolicySpec{Failover: []v1alpha1.FailoverTier{{Scope: v1alpha1.ScopeAny}}}
+		if s.Policy != nil {
+			seen.Policy.Split = s.Policy.Split
+		}
 	}
 	var first []*tiers.Cluster
 	for _, tier := range v.From.Tiers(&seen, port.GetName()) {

@@ -17,7 +17,8 @@ type Choice struct {
 	Lane string
 	// Labels chooses the instances in no lane that have all these labels.
 	Labels map[string]string
-	// Center sends the calls to this center, from where they fail over like those of its own callers.
+	// Center sends the calls to this center, from where they fail over like those of its own callers. If the center doesn't export the
+	// service, no instance is chosen.
 	Center string
 }
 
@@ -63,7 +64,11 @@ func (f From) Chosen(s *catalog.Service, port string, c Choice) []*Tier {
 	if s.Policy != nil && len(s.Policy.Failover) > 0 && !f.Broken.has(BreakFailover) {
 		failover = s.Policy.Failover
 	}
-	if i := slices.IndexFunc(s.Clusters, func(in catalog.ClusterEndpoints) bool { return in.Center == c.Center }); i >= 0 {
+	if c.Center != "" {
+		i := slices.IndexFunc(s.Clusters, func(in catalog.ClusterEndpoints) bool { return in.Center == c.Center })
+		if i < 0 {
+			return nil
+		}
 		f.Center, f.Region = c.Center, s.Clusters[i].Region
 		// A weight doesn't open a center that the order of failover leaves out.
 		if slices.ContainsFunc(failover, func(t v1alpha1.FailoverTier) bool { return f.holds(t, f.Center, f.Region) }) {

@@ -5,7 +5,7 @@ local milliseconds = {H = 3600000, M = 60000, S = 1000, m = 1, u = 1e-3, n = 1e-
 local margin = 20
 
 function envoy_on_request(handle)
-  local headers, limit = handle:headers(), handle:filterContext().ms
+  local headers, limit = handle:headers(), handle:filterContext():get("ms")
   if (headers:get("content-type") or ""):sub(1, 16) == "application/grpc" then
     local number, unit = (headers:get("grpc-timeout") or ""):match("^(%d+)([HMSmun])$")
     if not number or tonumber(number) == 0 or tonumber(number) * milliseconds[unit] > limit + margin then

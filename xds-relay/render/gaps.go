@@ -29,7 +29,7 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	evenly := when(len(policy.Split) > 1, "divides calls evenly among the instances of all subsets with a weight above 0")
 	var all []string
 	add := func(view string, gaps ...string) {
-		if text := join("; ", gaps...); text != "" {
+		if text := join(", and ", gaps...); text != "" {
 			all = append(all, view+": "+text)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	ringv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/load_balancing_policies/ring_hash/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -26,12 +28,9 @@ const (
 )
 
 // limit applies the hash, the circuit breaker, the budget of retries and the outlier detection of a policy to a cluster.
-func (v View) limit(c *clusterv3.Cluster, policy *v1alpha1.ServicePolicySpec, state poolState) {
+func (v View) limit(c *clusterv3.Cluster, policy *v1alpha1.ServicePolicySpec, state poolState) error {
 	if policy == nil || v.Class == ClassMOSN {
-		return
-	}
-	if policy.HashHeader != "" {
-		c.LbPolicy = clusterv3.Cluster_RING_HASH
+		return nil
 	}
 	limits, most := cmp.Or(policy.Limits, &v1alpha1.Limits{}), c.GetCircuitBreakers().GetThresholds()[0]
 	if limits.Calls > 0 {
@@ -48,6 +47,24 @@ func (v View) limit(c *clusterv3.Cluster, policy *v1alpha1.ServicePolicySpec, st
 	if policy.Outliers != nil {
 		v.detectOutliers(c, policy.Outliers, state.ejectable)
 	}
+	if policy.HashHeader != "" {
+		return v.ringHash(c)
+	}
+	return nil
+}
+
+// ringHash lets the hash of a call choose its endpoint. For gRPC it uses the form of gRFC A52, which the C core 1.51 ignores: with
+// RING_HASH, that version crashes (grpc/grpc#31766).
+func (v View) ringHash(c *clusterv3.Cluster) error {
+	if v.Class.isEnvoy() {
+		c.LbPolicy = clusterv3.Cluster_RING_HASH
+		return nil
+	}
+	ring, err := pack(&ringv3.RingHash{HashFunction: ringv3.RingHash_XX_HASH})
+	c.LoadBalancingPolicy = &clusterv3.LoadBalancingPolicy{Policies: []*clusterv3.LoadBalancingPolicy_Policy{{
+		TypedExtensionConfig: &corev3.TypedExtensionConfig{Name: "envoy.load_balancing_policies.ring_hash", TypedConfig: ring},
+	}}}
+	return err
 }
 
 func hasRetries(policy *v1alpha1.ServicePolicySpec) bool { return mostRetries(policy) > 0 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -160,39 +159,10 @@ func (f *refiner) reach(p pool, to destination) tiers.Reach {
 }
 
 // targets returns the clusters among which a rule divides its calls.
-func (f *refiner) targets(to destination, r rule) []*routev3.WeightedCluster_ClusterWeight {
-	for _, subsets := range [][]v1alpha1.Subset{r.Split, r.otherwise, {{}}} {
-		for _, centers := range []map[string]int32{r.weights, {"": 1}} {
-			if all := f.weigh(to, subsets, centers); len(all) > 0 {
-				return all
-			}
-		}
-	}
-	return []*routev3.WeightedCluster_ClusterWeight{{Name: pool{}.cluster(to)}}
-}
-
-// weigh divides calls among subsets, and the part of each among centers. It leaves out the pools that can be reached worse than another
-// one, or than the service as a whole. So the result may be empty.
-func (f *refiner) weigh(to destination, subsets []v1alpha1.Subset, centers map[string]int32) (all []*routev3.WeightedCluster_ClusterWeight) {
-	best, pools := min(f.reach(pool{}, to), tiers.ReachUnhealthy), make([][]pool, len(subsets))
-	for i, subset := range subsets {
-		for _, center := range slices.Sorted(maps.Keys(centers)) {
-			if subset.Share() > 0 && centers[center] > 0 {
-				p := pool{Choice: tiers.Choice{Labels: subset.Selector(), Center: center}}
-				pools[i], best = append(pools[i], p), min(best, f.reach(p, to))
-			}
-		}
-	}
-	const scale = 1000 // keeps the rounding of a center's part small
-	for i, subset := range subsets {
-		usable, sum := slices.DeleteFunc(pools[i], func(p pool) bool { return f.reach(p, to) > best }), int32(0)
-		for _, p := range usable {
-			sum += centers[p.Center]
-		}
-		for _, p := range usable {
-			weight := max(1, scale*subset.Share()*centers[p.Center]/sum)
-			all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: p.cluster(to), Weight: wrapperspb.UInt32(uint32(weight))})
-		}
+func (f *refiner) targets(to destination, r rule) (all []*routev3.WeightedCluster_ClusterWeight) {
+	reach := func(c tiers.Choice) tiers.Reach { return f.reach(pool{Choice: c}, to) }
+	for _, part := range tiers.Divide(reach, r.weights, r.Split, r.otherwise) {
+		all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: pool{Choice: part.Choice}.cluster(to), Weight: wrapperspb.UInt32(part.Weight)})
 	}
 	return all
 }

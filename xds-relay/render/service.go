@@ -281,7 +281,9 @@ func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, state po
 			return Resource{}, err
 		}
 	}
-	v.limit(c, s.Policy, state)
+	if err := v.limit(c, s.Policy, state); err != nil {
+		return Resource{}, err
+	}
 	return encode(TypeCluster, name, c, Name{TypeEndpoint, name})
 }
 

@@ -59,7 +59,13 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
-  lb_policy: RING_HASH
+  load_balancing_policy:
+    policies:
+    - typed_extension_config:
+        name: envoy.load_balancing_policies.ring_hash
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.load_balancing_policies.ring_hash.v3.RingHash
+          hash_function: XX_HASH
   name: orders:grpc
   type: EDS
 - '@type': type.googleapis.com/envoy.config.cluster.v3.Cluster
@@ -75,7 +81,13 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
-  lb_policy: RING_HASH
+  load_balancing_policy:
+    policies:
+    - typed_extension_config:
+        name: envoy.load_balancing_policies.ring_hash
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.load_balancing_policies.ring_hash.v3.RingHash
+          hash_function: XX_HASH
   name: orders:grpc|version=v1
   type: EDS
 - '@type': type.googleapis.com/envoy.config.cluster.v3.Cluster
@@ -91,7 +103,13 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
-  lb_policy: RING_HASH
+  load_balancing_policy:
+    policies:
+    - typed_extension_config:
+        name: envoy.load_balancing_policies.ring_hash
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.load_balancing_policies.ring_hash.v3.RingHash
+          hash_function: XX_HASH
   name: orders:grpc|version=v2
   type: EDS
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
