@@ -14,6 +14,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
 )
 
 const (
@@ -223,9 +224,10 @@ func writeOwners(out io.Writer, s *answers.Service) error {
 func writeEndpoints(out io.Writer, s *answers.Service) error {
 	var rows [][]string
 	for _, e := range s.Endpoints {
-		rows = append(rows, []string{endpointText(e), e.Cluster, e.Zone, e.Node, e.Unit, stateText(e.State), e.Why})
+		rows = append(rows, []string{endpointText(e), e.Cluster, e.Zone, e.Node, e.Unit,
+			cmp.Or(e.Labels[v1alpha1.LabelVersion], e.Labels[v1alpha1.LabelAppVersion]), stateText(e.State), e.Why})
 	}
-	if err := section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "STATE", "WHY"}, rows); err != nil {
+	if err := section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "VERSION", "STATE", "WHY"}, rows); err != nil {
 		return err
 	}
 	if more := s.Total - len(s.Endpoints); more > 0 {
@@ -247,8 +249,11 @@ func endpointText(e answers.Endpoint) string {
 }
 
 func stateText(state string) string {
-	if state == answers.NotReady {
+	switch state {
+	case answers.NotReady:
 		return "not ready"
+	case answers.InLane:
+		return "in a lane"
 	}
 	return strings.ToLower(state)
 }

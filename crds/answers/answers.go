@@ -54,6 +54,8 @@ const (
 	NoHealthyEndpoint = "NoHealthyEndpoint"
 	// Unguarded: a port of a service with units is neither HTTP nor gRPC, and no store of a unit holds a permit in place of a guard.
 	Unguarded = "Unguarded"
+	// EmptySubset: no ready instance has the labels by which a policy splits calls.
+	EmptySubset = "EmptySubset"
 	// ClusterExpired, ClusterSilent: nothing is heard from a cluster that exports the service.
 	ClusterExpired = "ClusterExpired"
 	ClusterSilent  = "ClusterSilent"
@@ -146,6 +148,8 @@ type Endpoint struct {
 	Hostname string `json:"hostname,omitempty"`
 	// Unit is the unit that it belongs to. Empty: all units with a cell in the cluster.
 	Unit string `json:"unit,omitempty"`
+	// Labels are what policies and lanes choose it by.
+	Labels map[string]string `json:"labels,omitempty"`
 	// Weight compares endpoints of one cluster.
 	Weight uint32 `json:"weight"`
 	State  string `json:"state"`
@@ -159,6 +163,8 @@ const (
 	Ready = "Ready"
 	// Demoted endpoints are ready, but take calls only after all Ready ones: their cluster is silent, or their center is drained.
 	Demoted = "Demoted"
+	// InLane endpoints are ready, but take only the calls for their lane.
+	InLane = "InLane"
 	// Draining endpoints finish the calls that they have, and get no new ones.
 	Draining = "Draining"
 	// NotReady endpoints take calls only if no endpoint is ready: their registry or a health check says so.

@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/federation/tiers"
 )
 
 const (
@@ -73,6 +74,8 @@ func (e *endpoint) judge(withoutPort bool) {
 		e.state, e.why = answers.Draining, "it finishes its calls, and gets no new ones"
 	case e.State == modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY:
 		e.state, e.why = answers.NotReady, "its registry or its health check says that it isn't ready"
+	case tiers.Lane(e.Endpoint) != "":
+		e.state, e.why = answers.InLane, "it gets only the calls for the lane "+tiers.Lane(e.Endpoint)
 	case e.of.brief != "":
 		e.state, e.why, e.own = answers.Demoted, e.of.brief, false
 	default:
@@ -149,7 +152,7 @@ func unite(all []*endpoint) []*endpoint {
 
 // worse orders states by how few calls they ask for.
 func worse(state string) int {
-	return slices.Index([]string{answers.Ready, answers.Demoted, answers.NotReady, answers.Draining, answers.Unused}, state)
+	return slices.Index([]string{answers.Ready, answers.Demoted, answers.InLane, answers.NotReady, answers.Draining, answers.Unused}, state)
 }
 
 // Page selects a part of a service's endpoints.
@@ -205,7 +208,7 @@ func (e *endpoint) answer() answers.Endpoint {
 	out := answers.Endpoint{
 		Address: e.Address.String(), Ports: map[string]uint16{}, Cluster: e.of.Cluster, Center: e.of.Center, Unit: e.unit,
 		Zone: e.Endpoint.Details.GetZone(), Node: e.Endpoint.Details.GetNode(), Hostname: e.Endpoint.Details.GetHostname(),
-		Weight: e.Weight, State: e.state, Why: e.why,
+		Labels: e.Endpoint.Details.GetLabels(), Weight: e.Weight, State: e.state, Why: e.why,
 	}
 	for i, name := range e.names {
 		out.Ports[name] = e.ports[i]

@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/survey"
+	"pentad.dev/pentad/federation/tiers"
 )
 
 // shown is how many names a sentence lists before it counts the rest.
@@ -43,6 +46,7 @@ func (s *service) problems() (all []answers.Problem) {
 	} else if s.merged != nil {
 		add(answers.NoHealthyEndpoint, survey.Unserved(s.merged, s.callers))
 	}
+	add(answers.EmptySubset, s.emptySubsets())
 	add(answers.ClusterExpired, s.clustersThat("expired: the endpoints there are withdrawn", func(m *member) bool {
 		return m.Liveness == answers.Expired
 	}))
@@ -117,6 +121,32 @@ func (s *service) unguarded() string {
 	}
 	return fmt.Sprintf("port %s: guards check only HTTP and gRPC: declare one of these protocols or, if it takes writes, give %s a Store with holdsPermit",
 		few(ports), few(units))
+}
+
+// emptySubsets names the subsets of the policy that should get calls, but have no ready instance.
+func (s *service) emptySubsets() string {
+	if s.merged == nil || s.merged.Policy == nil {
+		return ""
+	}
+	var empty []string
+	check := func(path string, split []v1alpha1.Subset) {
+		for i, subset := range split {
+			selector := subset.Selector()
+			if subset.Share() > 0 && !slices.ContainsFunc(s.endpoints, func(e *endpoint) bool {
+				return e.state == answers.Ready && tiers.HasLabels(e.Endpoint, selector)
+			}) {
+				empty = append(empty, fmt.Sprintf("%s[%d] (%s)", path, i, labels.Set(selector)))
+			}
+		}
+	}
+	check("spec.split", s.merged.Policy.Split)
+	for i, r := range s.merged.Policy.Routes {
+		check(fmt.Sprintf("spec.routes[%d].split", i), r.Split)
+	}
+	if empty == nil {
+		return ""
+	}
+	return fmt.Sprintf("no ready instance has the labels of %s in ServicePolicy %s, so other instances get these calls", few(empty), s.policy)
 }
 
 func (s *service) notExported() string {

@@ -41,25 +41,15 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 	}
 	arranged, state := from.Arrange(from.Tiers(s, port))
 	for _, shares := range arranged {
-		tier := answers.Tier{}
-		for _, share := range shares {
-			whole := share.Usable(state)
-			for _, c := range share.Clusters {
-				usable := 0
-				for _, e := range c.Endpoints {
-					if e.State == state {
-						usable++
-					}
-				}
-				if usable > 0 {
-					tier.Targets = append(tier.Targets, answers.Target{
-						Cluster: c.Name, Center: c.Center, Endpoints: usable, Percent: percent(share.Load * c.Usable(state) / whole),
-						ThroughGateways: len(c.Gateways) > 0,
-					})
-				}
-			}
+		r.Tiers = append(r.Tiers, answers.Tier{Targets: targets(shares, state, 1)})
+	}
+	if len(arranged) > 0 && s.Policy != nil && len(s.Policy.Weights)+len(s.Policy.Split) > 0 {
+		r.Tiers = divided(from, s, port, r.Tiers)
+	}
+	for _, tier := range r.Tiers {
+		for i := range tier.Targets {
+			tier.Targets[i].Percent = math.Round(tier.Targets[i].Percent*10) / 10
 		}
-		r.Tiers = append(r.Tiers, tier)
 	}
 	switch {
 	case len(arranged) == 0:
@@ -68,6 +58,66 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 		r.Problem = "no endpoint is ready, so calls go to those that are not"
 	}
 	return r
+}
+
+// targets returns the clusters of one priority, which gets a part of all calls.
+func targets(shares []tiers.Share, state modelpb.EndpointState, part float64) (all []answers.Target) {
+	for _, share := range shares {
+		whole := share.Usable(state)
+		for _, c := range share.Clusters {
+			usable := 0
+			for _, e := range c.Endpoints {
+				if e.State == state {
+					usable++
+				}
+			}
+			if usable > 0 {
+				all = append(all, answers.Target{
+					Cluster: c.Name, Center: c.Center, Endpoints: usable, Percent: 100 * part * share.Load * c.Usable(state) / whole,
+					ThroughGateways: len(c.Gateways) > 0,
+				})
+			}
+		}
+	}
+	return all
+}
+
+// divided puts the clusters first among which the weights and the split of a policy divide the calls. The rest of the usual tiers follows.
+func divided(from tiers.From, s *catalog.Service, port string, usual []answers.Tier) []answers.Tier {
+	parts := tiers.Divide(func(c tiers.Choice) tiers.Reach { return from.Reach(from.Chosen(s, port, c)) }, s.Policy.Weights, s.Policy.Split)
+	var sum float64
+	for _, part := range parts {
+		sum += float64(part.Weight)
+	}
+	var first []answers.Target
+	find := func(t answers.Target) int {
+		return slices.IndexFunc(first, func(o answers.Target) bool { return o.Cluster == t.Cluster })
+	}
+	for _, part := range parts {
+		arranged, state := from.Arrange(from.Chosen(s, port, part.Choice))
+		for _, t := range targets(arranged[0], state, float64(part.Weight)/sum) {
+			if i := find(t); i >= 0 {
+				first[i].Percent += t.Percent
+			} else {
+				first = append(first, t)
+			}
+		}
+	}
+	all := []answers.Tier{{Targets: first}}
+	for _, tier := range usual {
+		var rest []answers.Target
+		for _, t := range tier.Targets {
+			if i := find(t); i >= 0 {
+				first[i].Endpoints = t.Endpoints // of all subsets
+			} else {
+				rest = append(rest, t)
+			}
+		}
+		if rest != nil {
+			all = append(all, answers.Tier{Targets: rest})
+		}
+	}
+	return all
 }
 
 // fromOtherNetworks says how callers in other networks reach the endpoints of a service in a cluster.
@@ -90,9 +140,6 @@ func fromOtherNetworks(s *catalog.Service, c catalog.ClusterEndpoints) string {
 	}
 	return text
 }
-
-// percent rounds to a tenth.
-func percent(share float64) float64 { return math.Round(share*1000) / 10 }
 
 // owners say which units take writes of how many shards.
 func owners(u *catalog.Units) (all []answers.Owner) {
@@ -125,7 +172,7 @@ func readyIn(cell *catalog.Cell) (n int) {
 		}
 		for _, slice := range c.Slices {
 			for e := range slice.Whole() {
-				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY {
+				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY && tiers.Lane(e) == "" {
 					n++
 				}
 			}

@@ -336,3 +336,36 @@ func FuzzPage(f *testing.F) {
 		}
 	})
 }
+
+func labelled(address, key, value string) *modelpb.Endpoint {
+	e := at(address, ready)
+	e.Details = &modelpb.EndpointDetails{Labels: map[string]string{key: value}}
+	return e
+}
+
+func TestRoutesFollowTheWeightsOfAPolicyAndLeaveOutLanes(t *testing.T) {
+	w := newWorld(t)
+	w.exports("a", "orders", 1, at("10.0.0.1", ready), labelled("10.0.0.2", v1alpha1.LabelLane, "blue"))
+	w.exports("b", "orders", 1, at("10.0.1.1", ready))
+	w.exports("c", "orders", 1, at("10.0.2.1", ready))
+	w.policy("orders")
+	w.policies[0].Spec.Weights = map[string]int32{"a": 1, "c": 3}
+	s := ask(t, w, "")
+	if got, want := fmt.Sprint(s.Routes[0].Tiers), "[{[{a a 25 1 false} {c c 75 1 false}]} {[{b b 100 1 false}]}]"; got != want {
+		t.Errorf("callers in a: got %s, want %s", got, want)
+	}
+	if e := s.Endpoints[0]; e.State != answers.InLane || !strings.Contains(e.Why, "lane blue") {
+		t.Errorf("got %+v, want the endpoint of the lane first", e)
+	}
+}
+
+func TestASubsetWithoutAReadyInstanceIsAProblem(t *testing.T) {
+	w := newWorld(t)
+	w.exports("a", "orders", 1, labelled("10.0.0.1", "version", "v1"))
+	w.policy("orders")
+	w.policies[0].Spec.Split = []v1alpha1.Subset{{Version: "v1"}, {Version: "V2"}}
+	got := ask(t, w, "").Problems
+	if len(got) != 1 || got[0].Reason != answers.EmptySubset || !strings.Contains(got[0].Message, "of spec.split[1] (version=V2) in") {
+		t.Errorf("got %+v", got)
+	}
+}
