@@ -13,9 +13,11 @@ import (
 	"k8s.io/klog/v2"
 
 	"pentad.dev/pentad/agents"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
+	"pentad.dev/pentad/xds-relay/render"
 )
 
 // runner is a process that is ready to run.
@@ -23,7 +25,10 @@ type runner interface{ Run(context.Context) error }
 
 func newServerCommand() *cobra.Command {
 	cmd := processCommand("server", "Run a federation server: it replicates the intent, serves the API, and forwards the feeds",
-		func(config server.Config, log *slog.Logger) (*server.Server, error) { return server.New(config, log) })
+		func(config server.Config, log *slog.Logger) (*server.Server, error) {
+			config.DataPlanes = v1alpha1.DataPlanes{Check: render.Check, Gaps: render.Gaps}
+			return server.New(config, log)
+		})
 	cmd.Long += `
 
 The exit status is also 0 if an operator removed the server, and 3 if its disk failed or hung. After a 3 you may start the server

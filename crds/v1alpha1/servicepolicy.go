@@ -60,7 +60,7 @@ type ServicePolicySpec struct {
 	// hashHeader names a header, such as x-user-id. Calls with the same value go to the same instance.
 	// +optional
 	HashHeader string `json:"hashHeader,omitempty"`
-	// retries says which failed calls are sent again. Calls that reached no server are always sent again.
+	// retries says which failed calls are sent again. Without it, only calls that reached no server are.
 	// +optional
 	Retries *Retries `json:"retries,omitempty"`
 	// limits are the circuit breaker and the rate limit of each caller's data plane.

@@ -123,7 +123,7 @@ type Mirror struct {
 	// lane sends the copies to the instances of this service in a lane.
 	// +optional
 	Lane string `json:"lane,omitempty"`
-	// service sends the copies to the port with the same name of another service. Only admins may set or change it.
+	// service sends the copies to the port with the same name of another service. Only admins may name a new one.
 	// +optional
 	Service string `json:"service,omitempty"`
 	// percent is how many of the calls are copied: 1 to 100.

@@ -76,6 +76,11 @@ func (in ClusterWorkload) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DataPlanes) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.DataPlanes"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Drain) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Drain"
 }
@@ -203,6 +208,11 @@ func (in PlannedMove) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PlannedStore) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.PlannedStore"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PolicyReview) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.PolicyReview"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -96,7 +96,25 @@ func (ownPolicies) Validate(_ context.Context, a admission.Attributes, _ admissi
 		return admission.NewForbidden(a, fmt.Errorf("spec.gateway: opening %q to requests from outside requires group %s: the groups %s* may only keep or remove this field",
 			now.Hosts, AdminGroup, TeamPrefix))
 	}
+	for _, service := range mirrorsOf(a.GetObject()) {
+		if !slices.Contains(mirrorsOf(a.GetOldObject()), service) {
+			return admission.NewForbidden(a, fmt.Errorf("spec.routes: sending copies of calls to %q requires group %s: the groups %s* may only keep or remove such a mirror",
+				service, AdminGroup, TeamPrefix))
+		}
+	}
 	return nil
+}
+
+// mirrorsOf returns the other services that get copies of calls by a policy. The object may be nil.
+func mirrorsOf(object runtime.Object) (services []string) {
+	if policy, ok := object.(*v1alpha1.ServicePolicy); ok {
+		for _, r := range policy.Spec.Routes {
+			if r.Mirror != nil && r.Mirror.Service != "" {
+				services = append(services, r.Mirror.Service)
+			}
+		}
+	}
+	return services
 }
 
 // gatewayOf returns spec.gateway of a policy. The object may be nil.

@@ -23,6 +23,7 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 		}
 	}
 	const public = `{"spec":{"gateway":{"hosts":["shop.example.com"],"port":"http"}}}`
+	const mirror = `{"spec":{"routes":[{"mirror":{"service":"assets","percent":1}}]}}`
 	const team, namespace = TeamPrefix + "orders", TeamPrefix + "*.shop"
 	for _, c := range []struct {
 		group, method, path, as, body string
@@ -51,6 +52,11 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 		{team, "PATCH", policies + "/orders", asMerge, label, http.StatusOK},
 		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"gateway":{"port":"admin"}}}`, http.StatusForbidden},
 		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"gateway":null}}`, http.StatusOK},
+
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"routes":[{"mirror":{"lane":"shadow","percent":1}}]}}`, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, mirror, http.StatusForbidden},
+		{AdminGroup, "PATCH", policies + "/orders", asMerge, mirror, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"retries":{"count":1}}}`, http.StatusOK},
 
 		{namespace, "PATCH", policies + "/payments", asMerge, label, http.StatusOK},
 		{namespace, "POST", policies, asJSON, policy("stock", "stock.shop"), http.StatusCreated},

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/apiserver/registry"
 	"pentad.dev/pentad/federation/apiserver/storage"
 	"pentad.dev/pentad/federation/events"
@@ -43,6 +44,8 @@ type Config struct {
 	// Services returns the names of the services that clusters export. A policy whose service differs from one of these
 	// by only a letter or two is stored with a warning. It may be nil.
 	Services func() []string
+	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
+	DataPlanes v1alpha1.DataPlanes
 	// Ready is part of /readyz. It returns nil if the server may get traffic. It may be nil.
 	Ready func() error
 	// Pages serves the paths below /pentad/ and /v1/, beside the objects. Users who may read objects may use GET there, and

@@ -64,7 +64,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	generic.ShutdownTimeout = shutdownTimeout
 	kinds, err := registry.New(registry.Config{
-		Scheme: scheme, Codecs: codecs, Backend: cfg.Backend, Permits: cfg.Permits, Services: cfg.Services,
+		Scheme: scheme, Codecs: codecs, Backend: cfg.Backend, Permits: cfg.Permits, Services: cfg.Services, DataPlanes: cfg.DataPlanes,
 		Planted: cfg.planted,
 	})
 	if err != nil {

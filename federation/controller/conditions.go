@@ -21,6 +21,9 @@ const (
 	// conditionInterval is the shortest time between two changes of one object's reported conditions. Every change is
 	// an entry in the log (rule 10 of intent).
 	conditionInterval = time.Minute
+	// maxReported limits the conditions in one entry, so that it stays below 1 MiB with the longest messages. The others follow in the next
+	// rounds.
+	maxReported = 200
 )
 
 // observation is a condition that an object should have, according to the latest reports of servers and agents.
@@ -71,7 +74,7 @@ func (r *reporter) report(now time.Time, observed []observation) []*intentpb.Rep
 		if before := r.since[at]; before.what == what {
 			since[at] = before
 		}
-		if now.Sub(since[at].from) < conditionDelay || now.Sub(last) < conditionInterval || len(due) == intent.MaxBatch {
+		if now.Sub(since[at].from) < conditionDelay || now.Sub(last) < conditionInterval || len(due) == maxReported {
 			continue
 		}
 		due = append(due, &intentpb.ReportedCondition{
@@ -136,6 +139,19 @@ func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable ma
 	return all
 }
 
+// reviews returns the conditions that follow from what policies declare. They depend on the build, so the state machine can't write them.
+func reviews(lookup v1alpha1.Lookup, planes v1alpha1.DataPlanes) (all []observation) {
+	review := v1alpha1.NewPolicyReview(lookup, planes)
+	for p := range lookup.Policies() {
+		all = append(all,
+			troubled(p, p.Status.Conditions, review.Gaps(&p.Spec), v1alpha1.ConditionSupported,
+				v1alpha1.ReasonPartlySupported, v1alpha1.ReasonSupported, "all data planes follow the whole policy"),
+			troubled(p, p.Status.Conditions, review.SlowerCallees(&p.Spec), v1alpha1.ConditionTimeoutsFit,
+				v1alpha1.ReasonSlowerCallee, v1alpha1.ReasonTimeoutsFit, "no service in spec.calls has a longer timeout"))
+	}
+	return all
+}
+
 // apart returns why callers in other clusters don't use the endpoints of a cluster, if they are in other networks.
 func apart(declared interface {
 	Clusters() iter.Seq[*v1alpha1.Cluster]
@@ -166,7 +182,7 @@ func troubled(object v1alpha1.Object, shown []metav1.Condition, troubles []strin
 		slices.Sort(troubles)
 		text := strings.Join(troubles, "; ")
 		o.implied, o.condition.Status, o.condition.Reason = false, metav1.ConditionFalse, bad
-		o.condition.Message = strings.ToValidUTF8(text[:min(len(text), intent.MaxName)], "")
+		o.condition.Message = strings.ToValidUTF8(text[:min(len(text), intent.MaxText)], "")
 	}
 	return o
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
@@ -51,6 +52,8 @@ type Config struct {
 	// Unreachable returns, by name, the policies that lead callers to no healthy endpoint. If it is nil, no policy is
 	// reported as unreachable.
 	Unreachable func() map[string]Unreachable
+	// DataPlanes says which parts of policies data planes can't follow.
+	DataPlanes v1alpha1.DataPlanes
 	// Feeds holds the clusters' feeds, which include the agents' reports.
 	Feeds *feed.Set
 	Log   *slog.Logger

@@ -41,7 +41,8 @@ func (l *leadership) watchClusters(ctx context.Context) {
 		hearings := l.cfg.Hearings(ctx)
 		now := l.cfg.now()
 		if view.Level() >= v1alpha1.ConditionsLevel {
-			if due := reporter.report(now, observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable())); len(due) > 0 {
+			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
+			if due := reporter.report(now, observed); len(due) > 0 {
 				l.propose(ctx, []proposal{reportProposal(due)})
 			}
 		}

@@ -19,7 +19,7 @@ func checkConditions(s *intentpb.SetConditions) error {
 	for i, c := range s.GetConditions() {
 		at := fmt.Sprintf("conditions[%d].", i)
 		err := errors.Join(named(at+"kind", c.GetKind()), named(at+"name", c.GetName()), checkID(at+"uid", c.GetUid()),
-			named(at+"type", c.GetType()), named(at+"reason", c.GetReason()), named(at+"message", c.GetMessage()))
+			named(at+"type", c.GetType()), named(at+"reason", c.GetReason()), bounded(at+"message", c.GetMessage()))
 		if err != nil {
 			return err
 		}

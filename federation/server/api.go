@@ -41,6 +41,7 @@ func (s *Server) openAPI(b *backend) (err error) {
 		Name: s.config.Name, Listener: s.listeners["api"], Backend: b, Permits: s.config.permits(), Ready: s.ready,
 		Events:       s.events.Store,
 		Services:     s.exportedServices,
+		DataPlanes:   s.config.DataPlanes,
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
 		Pages: (&operators{s.Core}).pages(), Streams: []string{backupPath},
 		Audit: s.audit, Version: process.Version(), Logger: s.log,

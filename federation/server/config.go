@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
 )
@@ -63,6 +64,9 @@ type Config struct {
 	Audit Audit `json:"audit,omitzero"`
 
 	// adjust is zero except in tests.
+	// DataPlanes is not in the file. The program sets it, because servers don't import the renderer.
+	DataPlanes v1alpha1.DataPlanes `json:"-"`
+
 	adjust Adjust
 }
 

@@ -5184,7 +5184,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref common.ReferenceCallback) 
 					},
 					"service": {
 						SchemaProps: spec.SchemaProps{
-							Description: "service sends the copies to the port with the same name of another service. Only admins may set or change it.",
+							Description: "service sends the copies to the port with the same name of another service. Only admins may name a new one.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6114,7 +6114,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 					},
 					"retries": {
 						SchemaProps: spec.SchemaProps{
-							Description: "retries says which failed calls are sent again. Calls that reached no server are always sent again.",
+							Description: "retries says which failed calls are sent again. Without it, only calls that reached no server are.",
 							Ref:         ref(v1alpha1.Retries{}.OpenAPIModelName()),
 						},
 					},

@@ -37,6 +37,8 @@ type Config struct {
 	Permits PermitBound
 	// Services returns the names of the services that clusters export, as far as this server knows. It may be nil.
 	Services func() []string
+	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
+	DataPlanes v1alpha1.DataPlanes
 	// Planted holds faults that tests switch on, to show that they detect them.
 	Planted Planted
 }
@@ -121,7 +123,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		Prefix:   "/" + v1alpha1.GroupName + "/" + names.Plural + "/",
 		Resource: v1alpha1.GroupVersion.WithResource(names.Plural),
 	}
-	refs := references{intent: state, permits: cfg.Permits, services: cfg.Services, planted: cfg.Planted}
+	refs := references{intent: state, permits: cfg.Permits, services: cfg.Services, planes: cfg.DataPlanes, planted: cfg.Planted}
 	s := strategy{ObjectTyper: cfg.Scheme, NameGenerator: storagenames.SimpleNameGenerator, refs: refs}
 	attrs := func(obj runtime.Object) (labels.Set, fields.Set, error) {
 		object, ok := obj.(v1alpha1.Object)
@@ -158,6 +160,7 @@ type references struct {
 	intent   storage.Intent
 	permits  PermitBound
 	services func() []string
+	planes   v1alpha1.DataPlanes
 	planted  Planted
 }
 
@@ -173,6 +176,7 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	view := r.intent.Backend.State().View()
 	errs := v1alpha1.ValidateReferences(object, old, view.Lookup())
 	errs = append(errs, drainRefusals(object, old, view.Lookup())...)
+	errs = append(errs, r.policyRefusals(object, old)...)
 	if !r.planted.AnyPermit.Active() {
 		errs = append(errs, r.permits.refusals(object, old)...)
 	}
@@ -190,7 +194,7 @@ func (r references) warnings(ctx context.Context, object, old v1alpha1.Object) [
 	if _, names := object.(*v1alpha1.ServicePolicy); names && r.services != nil {
 		services = r.services()
 	}
-	return append(v1alpha1.Warnings(object, old, r.lookup(), services), r.missingWarnings(ctx, object, old)...)
+	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old))
 }
 
 // catchUp waits until this replica has everything that was acknowledged before the call.

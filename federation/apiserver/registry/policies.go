@@ -1,0 +1,39 @@
+package registry
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// policyRefusals returns the reasons why data planes would reject a new or changed policy.
+func (r references) policyRefusals(object, old v1alpha1.Object) field.ErrorList {
+	policy, ok := object.(*v1alpha1.ServicePolicy)
+	if !ok || r.planes.Check == nil || len(v1alpha1.Validate(policy)) > 0 {
+		return nil
+	}
+	if was, ok := old.(*v1alpha1.ServicePolicy); ok && equality.Semantic.DeepEqual(was.Spec, policy.Spec) {
+		return nil // another build may have accepted it
+	}
+	return r.planes.Check(&policy.Spec)
+}
+
+// policyWarnings returns what a change adds to the conditions Supported and TimeoutsFit of a policy.
+func (r references) policyWarnings(object, old v1alpha1.Object) []string {
+	policy, ok := object.(*v1alpha1.ServicePolicy)
+	if !ok {
+		return nil
+	}
+	review := v1alpha1.NewPolicyReview(r.lookup(), r.planes)
+	notes := func(p *v1alpha1.ServicePolicy) []string {
+		return slices.Concat(review.Gaps(&p.Spec), review.SlowerCallees(&p.Spec))
+	}
+	var known []string
+	if was, ok := old.(*v1alpha1.ServicePolicy); ok {
+		known = notes(was)
+	}
+	return slices.DeleteFunc(notes(policy), func(note string) bool { return slices.Contains(known, note) })
+}
