@@ -12,6 +12,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"pentad.dev/pentad/process/suite"
+	"pentad.dev/pentad/xds-relay/bootstrap/ipv4"
 )
 
 const (
@@ -25,6 +26,7 @@ var compiled string
 
 func TestMain(m *testing.M) {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go reports each connection that ends with a server
+	ipv4.Register()
 	var err error
 	if compiled, err = os.MkdirTemp("", "pentad-callers-"); err != nil {
 		panic(err)
