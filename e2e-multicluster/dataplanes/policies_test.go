@@ -362,8 +362,18 @@ func TestPoliciesChangeUnderCallsOfEveryLanguage(t *testing.T) {
 	f.expect("orders", "0", "sh-1")
 	f.expectCondition(v1alpha1.ConditionSupported, "grpc: has no budget of retries")
 
-	// Each change removes the clusters that the routes named before.
-	for _, w := range ways {
+	// Weights change under all callers. New subsets, whose clusters replace the previous ones, come only under those through Envoy.
+	change := func(ways []way, steps map[string]string) {
+		for range 3 {
+			for fields, want := range steps {
+				f.applyPolicies(ordersPolicy(fields))
+				for _, w := range ways {
+					until(t, fields+": "+w.name, func() error { return w.reaches(want, anyMethod) })
+				}
+			}
+		}
+	}
+	call := func(w way) {
 		f.beginCalling(&caller{name: w.name, call: func(context.Context) (string, error) {
 			if got, _ := w.call(anyMethod); !strings.HasPrefix(got, "hz-") && !strings.HasPrefix(got, "sh-") {
 				return "", errors.New(got)
@@ -371,22 +381,17 @@ func TestPoliciesChangeUnderCallsOfEveryLanguage(t *testing.T) {
 			return "orders", nil
 		}})
 	}
-	for range 5 {
-		for fields, want := range map[string]string{
-			"split: [{version: v1}]": v1InHangzhou, "split: [{labels: {track: beta}}]": "hz-beta", "weights: {sh-a: 1}": "sh-1 sh-2",
-		} {
-			f.applyPolicies(ordersPolicy(fields))
-			for _, w := range ways {
-				until(t, fields+": "+w.name, func() error {
-					got, _ := w.call(anyMethod)
-					if !strings.HasPrefix(got, "hz-") && !strings.HasPrefix(got, "sh-") {
-						t.Errorf("%s: %s: a call got %s", fields, w.name, got)
-					}
-					return w.reaches(want, anyMethod)
-				})
-			}
-		}
+	call(ways[0])
+	call(ways[1])
+	change(ways[:2], map[string]string{"split: [{version: v1}]": v1InHangzhou, "split: [{labels: {track: beta}}]": "hz-beta", "weights: {sh-a: 1}": "sh-1 sh-2"})
+	weights := map[string]string{
+		"weights: {hz-a: 1, sh-a: 0}, split: [{version: v1, weight: 1}, {version: v2, weight: 0}]": v1InHangzhou,
+		"weights: {hz-a: 0, sh-a: 1}, split: [{version: v1, weight: 1}, {version: v2, weight: 0}]": "sh-1 sh-2",
+		"weights: {hz-a: 1, sh-a: 0}, split: [{version: v1, weight: 0}, {version: v2, weight: 1}]": "hz-beta",
 	}
+	change(ways, weights)
+	call(ways[2])
+	change(ways, weights)
 	f.settle("the policy changed", 0)
 	f.expectNoRejection()
 

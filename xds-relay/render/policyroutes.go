@@ -8,6 +8,7 @@ import (
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -165,6 +166,29 @@ func (f *refiner) targets(to destination, r rule) (all []*routev3.WeightedCluste
 		all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: pool{Choice: part.Choice}.cluster(to), Weight: wrapperspb.UInt32(part.Weight)})
 	}
 	return all
+}
+
+// nameInAdvance adds a route that takes no calls, but names every pool of the policy. grpc-go uses new routes before its balancer knows their
+// clusters, and fails the calls in between. With this route, changes of weights and of instances name nothing new (rule 1).
+func (f *refiner) nameInAdvance(host *routev3.VirtualHost) error {
+	pools := f.view.policyPools(f.service)
+	if len(pools) == 0 || len(host.GetRoutes()) == 1 && refuses(host.GetRoutes()[0]) {
+		return nil
+	}
+	var all []*routev3.WeightedCluster_ClusterWeight
+	for _, at := range f.view.places(f.service, f.port) {
+		for _, p := range append([]pool{{}}, pools...) {
+			all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: p.cluster(at.destination), Weight: wrapperspb.UInt32(1)})
+		}
+	}
+	action := &routev3.RouteAction{}
+	f.view.sendTo(action, all, "")
+	abort, err := refusal()
+	host.Routes = slices.Insert(host.Routes, 0, &routev3.Route{
+		Match:  &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Path{Path: "/pentad.None/None"}},
+		Action: &routev3.Route_Route{Route: action}, TypedPerFilterConfig: map[string]*anypb.Any{filterFault: abort},
+	})
+	return err
 }
 
 // sendTo sets the clusters of an action. Calls with the same value of hashHeader get the same endpoint, and in Envoy the same cluster.

@@ -212,6 +212,9 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 		host.Routes, err = f.refine(host.GetRoutes(), f.view.rulesOf(s))
 		b.fail(err)
 	}
+	if class == ClassGRPC {
+		b.fail(f.nameInAdvance(host))
+	}
 	needs := needsOf(config)
 	if class.isEnvoy() {
 		b.fail(proxyPolicy(host, s.Policy))
