@@ -70,7 +70,7 @@ func tally(changes []feed.Change, deletions bool) (map[string]int, error) {
 	for _, c := range changes {
 		key := c.Kind + " " + c.Key
 		switch {
-		case c.Kind != model.KindService && c.Kind != model.KindEndpointSlice:
+		case c.Kind != model.KindService && c.Kind != model.KindEndpointSlice && c.Kind != model.KindRoute:
 			return nil, fmt.Errorf("%s %q: %w in a source's feed", c.Kind, c.Key, model.ErrUnknownKind)
 		case c.Value == nil && deletions:
 			count[key] = gone
@@ -79,6 +79,10 @@ func tally(changes []feed.Change, deletions bool) (map[string]int, error) {
 				return nil, err
 			}
 			count[key] = aService
+		case c.Kind == model.KindRoute:
+			if _, err := model.DecodeRoute(c.Key, c.Value); err != nil {
+				return nil, err
+			}
 		default:
 			slice, err := model.DecodeEndpointSlice(c.Key, c.Value)
 			if err != nil {

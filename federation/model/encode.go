@@ -50,6 +50,7 @@ func DecodeEndpointSlice(key string, value []byte) (*modelpb.EndpointSlice, erro
 	if err := unmarshal(KindEndpointSlice, key, value, s); err != nil {
 		return nil, err
 	}
+	s.Endpoints, s.LaneEndpoints = append(s.Endpoints, s.LaneEndpoints...), nil
 	if service, _, ok := SplitSliceKey(key); !ok || service != s.GetService() {
 		return nil, misplaced(KindEndpointSlice, key, "service", s.GetService())
 	}
@@ -83,6 +84,8 @@ func Check(kind, key string, value []byte) error {
 		_, err = DecodeService(key, value)
 	case KindEndpointSlice:
 		_, err = DecodeEndpointSlice(key, value)
+	case KindRoute:
+		_, err = DecodeRoute(key, value)
 	case KindSourceReport:
 		_, err = DecodeSourceReport(key, value)
 	case KindStoreReport:

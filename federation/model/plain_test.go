@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -59,5 +60,31 @@ func TestNamesTakenWithoutACloserLookAreValid(t *testing.T) {
 	}
 	if taken < 1000 {
 		t.Errorf("only %d names were taken", taken)
+	}
+}
+
+func TestLabelsTakenWithoutACloserLookAreValid(t *testing.T) {
+	random, taken := rand.New(rand.NewPCG(3, 4)), 0
+	draw := func() string {
+		text := make([]byte, random.IntN(6))
+		for i := range text {
+			text[i] = "aab1-.A_/"[random.IntN(9)]
+		}
+		return string(text) + strings.Repeat("a", max(0, random.IntN(64)-58)*12)
+	}
+	for range 20_000 {
+		key, value := draw(), draw()
+		if got, want := IsLabelValue(value), len(validation.IsValidLabelValue(value)) == 0; got != want {
+			t.Fatalf("IsLabelValue(%q) = %v, want %v", value, got, want)
+		}
+		if labels := (map[string]string{key: value}); plainLabels(labels) {
+			taken++
+			if errs := validateLabels(field.NewPath("labels"), labels, MaxEndpointLabels); len(errs) > 0 {
+				t.Fatalf("%v is taken: %v", labels, errs.ToAggregate())
+			}
+		}
+	}
+	if taken < 1000 {
+		t.Errorf("only %d labels were taken", taken)
 	}
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"bytes"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
@@ -14,7 +15,13 @@ const DetailsLevel = 4
 
 // Trim returns the Value of a cluster's record without what is above a level of the estate. It is nil if nothing is left to say,
 // as of a service whose ports are all over UDP. The record must be valid.
+//
+// At every level, it also hides the endpoints of lanes from older builds: an old relay reads its agent's feeds even after the level
+// has risen.
 func Trim(level uint32, kind string, value []byte) ([]byte, error) {
+	if level >= DetailsLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(LabelLane)) {
+		return trim(kind, value, func(s *modelpb.EndpointSlice) bool { hideLanes(s); return true })
+	}
 	if level >= DetailsLevel || value == nil {
 		return value, nil
 	}
@@ -23,7 +30,7 @@ func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 		return trim(kind, value, trimService)
 	case KindEndpointSlice:
 		return trim(kind, value, trimEndpointSlice)
-	case KindAgent:
+	case KindAgent, KindRoute:
 		return nil, nil
 	case KindSourceReport:
 		return trim(kind, value, func(r *modelpb.SourceReport) bool { r.State = 0; return true })
@@ -61,7 +68,8 @@ func trimService(s *modelpb.Service) bool {
 
 // trimEndpointSlice leaves the names of ports that trimService removes: endpoints serve only ports that the Service has.
 func trimEndpointSlice(s *modelpb.EndpointSlice) bool {
-	s.Origin = nil
+	hideLanes(s)
+	s.Origin, s.LaneEndpoints = nil, nil
 	for _, e := range s.GetEndpoints() {
 		e.Details = nil
 	}

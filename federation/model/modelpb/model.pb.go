@@ -777,7 +777,10 @@ type EndpointSlice struct {
 	Unit string `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
 	// origin is the way by which these endpoints came from other estates and registries, as <estate>/<cluster>/<registry>, the first
 	// registry first. Empty: they are registered in the source itself. Level 4.
-	Origin        []string `protobuf:"bytes,5,rep,name=origin,proto3" json:"origin,omitempty"`
+	Origin []string `protobuf:"bytes,5,rep,name=origin,proto3" json:"origin,omitempty"`
+	// lane_endpoints holds the endpoints of lanes while the record is in a feed. A build that knows no lanes ignores this field, so it
+	// sends them no calls. model.Trim moves them here, and model.DecodeEndpointSlice moves them back. Level 4.
+	LaneEndpoints []*Endpoint `protobuf:"bytes,6,rep,name=lane_endpoints,json=laneEndpoints,proto3" json:"lane_endpoints,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -843,6 +846,13 @@ func (x *EndpointSlice) GetUnit() string {
 func (x *EndpointSlice) GetOrigin() []string {
 	if x != nil {
 		return x.Origin
+	}
+	return nil
+}
+
+func (x *EndpointSlice) GetLaneEndpoints() []*Endpoint {
+	if x != nil {
+		return x.LaneEndpoints
 	}
 	return nil
 }
@@ -1878,14 +1888,15 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x125\n" +
 	"\bprotocol\x18\x03 \x01(\x0e2\x19.pentad.model.v1.ProtocolR\bprotocol\x128\n" +
 	"\ttransport\x18\x04 \x01(\x0e2\x1a.pentad.model.v1.TransportR\ttransport\x12!\n" +
-	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\xad\x01\n" +
+	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\xef\x01\n" +
 	"\rEndpointSlice\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x1d\n" +
 	"\n" +
 	"port_names\x18\x02 \x03(\tR\tportNames\x127\n" +
 	"\tendpoints\x18\x03 \x03(\v2\x19.pentad.model.v1.EndpointR\tendpoints\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12\x16\n" +
-	"\x06origin\x18\x05 \x03(\tR\x06origin\"\xc4\x01\n" +
+	"\x06origin\x18\x05 \x03(\tR\x06origin\x12@\n" +
+	"\x0elane_endpoints\x18\x06 \x03(\v2\x19.pentad.model.v1.EndpointR\rlaneEndpoints\"\xc4\x01\n" +
 	"\bEndpoint\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05ports\x18\x02 \x03(\rR\x05ports\x124\n" +
@@ -2063,23 +2074,24 @@ var file_federation_model_modelpb_model_proto_depIdxs = []int32{
 	3,  // 6: pentad.model.v1.Port.protocol:type_name -> pentad.model.v1.Protocol
 	2,  // 7: pentad.model.v1.Port.transport:type_name -> pentad.model.v1.Transport
 	13, // 8: pentad.model.v1.EndpointSlice.endpoints:type_name -> pentad.model.v1.Endpoint
-	4,  // 9: pentad.model.v1.Endpoint.state:type_name -> pentad.model.v1.EndpointState
-	14, // 10: pentad.model.v1.Endpoint.details:type_name -> pentad.model.v1.EndpointDetails
-	28, // 11: pentad.model.v1.EndpointDetails.labels:type_name -> pentad.model.v1.EndpointDetails.LabelsEntry
-	5,  // 12: pentad.model.v1.SourceReport.state:type_name -> pentad.model.v1.SourceState
-	18, // 13: pentad.model.v1.Ownership.ranges:type_name -> pentad.model.v1.OwnedRange
-	6,  // 14: pentad.model.v1.OwnedRange.state:type_name -> pentad.model.v1.RangeState
-	7,  // 15: pentad.model.v1.StoreOrder.action:type_name -> pentad.model.v1.StoreAction
-	24, // 16: pentad.model.v1.StoreOrder.position:type_name -> pentad.model.v1.StorePosition
-	8,  // 17: pentad.model.v1.Liveness.state:type_name -> pentad.model.v1.LivenessState
-	23, // 18: pentad.model.v1.Identity.keys:type_name -> pentad.model.v1.IdentityKey
-	7,  // 19: pentad.model.v1.StoreReport.action:type_name -> pentad.model.v1.StoreAction
-	24, // 20: pentad.model.v1.StoreReport.position:type_name -> pentad.model.v1.StorePosition
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	13, // 9: pentad.model.v1.EndpointSlice.lane_endpoints:type_name -> pentad.model.v1.Endpoint
+	4,  // 10: pentad.model.v1.Endpoint.state:type_name -> pentad.model.v1.EndpointState
+	14, // 11: pentad.model.v1.Endpoint.details:type_name -> pentad.model.v1.EndpointDetails
+	28, // 12: pentad.model.v1.EndpointDetails.labels:type_name -> pentad.model.v1.EndpointDetails.LabelsEntry
+	5,  // 13: pentad.model.v1.SourceReport.state:type_name -> pentad.model.v1.SourceState
+	18, // 14: pentad.model.v1.Ownership.ranges:type_name -> pentad.model.v1.OwnedRange
+	6,  // 15: pentad.model.v1.OwnedRange.state:type_name -> pentad.model.v1.RangeState
+	7,  // 16: pentad.model.v1.StoreOrder.action:type_name -> pentad.model.v1.StoreAction
+	24, // 17: pentad.model.v1.StoreOrder.position:type_name -> pentad.model.v1.StorePosition
+	8,  // 18: pentad.model.v1.Liveness.state:type_name -> pentad.model.v1.LivenessState
+	23, // 19: pentad.model.v1.Identity.keys:type_name -> pentad.model.v1.IdentityKey
+	7,  // 20: pentad.model.v1.StoreReport.action:type_name -> pentad.model.v1.StoreAction
+	24, // 21: pentad.model.v1.StoreReport.position:type_name -> pentad.model.v1.StorePosition
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_federation_model_modelpb_model_proto_init() }
