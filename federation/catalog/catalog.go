@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -19,7 +20,8 @@ type Catalog struct {
 	intent   intent
 	rejected map[recordID]Rejection
 	// own is the holder's own cluster; empty: it has none.
-	own string
+	own     string
+	routing routing
 
 	// broken breaks rules on purpose. Only tests set it.
 	broken breakage
@@ -29,6 +31,8 @@ type Catalog struct {
 // place exports the service.
 type entry struct {
 	merged *Service
+	// routed is merged with its Routes. It is nil if the own cluster has no route for the service.
+	routed *Service
 	// from is sorted by cluster, and then by feed.
 	from []*contribution
 }
@@ -38,6 +42,7 @@ type source struct {
 	id       feed.ID
 	cluster  *cluster
 	services map[string]*contribution
+	routes   map[string]decoded[*modelpb.Route]
 }
 
 // contribution is the part of one feed that is about one service. The slices count only together with the Service
@@ -133,7 +138,7 @@ func (c *Catalog) Service(name string) (*Service, bool) {
 	if !ok || e.merged == nil {
 		return nil, false
 	}
-	return e.merged, true
+	return cmp.Or(e.routed, e.merged), true
 }
 
 // Names returns the names of all services, sorted.
@@ -169,13 +174,13 @@ func (c *Catalog) remerge(touched changes) []string {
 			delete(c.services, name)
 		}
 	}
-	return changed
+	return c.reroute(changed)
 }
 
 func (c *Catalog) sourceOf(id feed.ID, clusterName string) *source {
 	src, ok := c.sources[id]
 	if !ok {
-		src = &source{id: id, cluster: c.clusterOf(clusterName), services: map[string]*contribution{}}
+		src = &source{id: id, cluster: c.clusterOf(clusterName), services: map[string]*contribution{}, routes: map[string]decoded[*modelpb.Route]{}}
 		c.sources[id] = src
 		src.cluster.sources[id] = src
 	}

@@ -20,7 +20,7 @@ func (c *Catalog) SetSilent(name string, silent bool) []string {
 // are left out from then on. It returns the names of the services whose merged form changed, sorted.
 func (c *Catalog) Keep(name string) []string {
 	cl, touched, network := c.clusterOf(name), changes{}, c.network()
-	cl.kept, c.own = true, name
+	cl.kept, c.own, c.routing.stale = true, name, true
 	cl.touch(touched)
 	c.touchNetwork(network, touched)
 	return c.remerge(touched)

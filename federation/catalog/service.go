@@ -33,6 +33,8 @@ type Service struct {
 	Policy *v1alpha1.ServicePolicySpec
 	// Units describes how the service is bound to units. It is nil for a plain service.
 	Units *Units
+	// Routes holds the routes of the Gateway API in the holder's own cluster. It is nil if none names the service as a parent.
+	Routes *Routes
 }
 
 // Conflict means that clusters disagree about a port, and it can't be merged (KEP-1645). They may use one name with two

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -43,7 +44,25 @@ func decodeSlice(key string, value []byte) (*Slice, error) {
 	if err != nil {
 		return nil, err
 	}
+	shareLabels(m.GetEndpoints())
 	return NewSlice(m)
+}
+
+// shareLabels lets endpoints with equal labels use one map. The pods of a Service have only a few different sets of labels.
+func shareLabels(endpoints []*modelpb.Endpoint) {
+	const most = 8
+	var seen []map[string]string
+	for _, e := range endpoints {
+		labels := e.GetDetails().GetLabels()
+		if len(labels) == 0 {
+			continue
+		}
+		if at := slices.IndexFunc(seen, func(other map[string]string) bool { return maps.Equal(other, labels) }); at >= 0 {
+			e.Details.Labels = seen[at]
+		} else if len(seen) < most {
+			seen = append(seen, labels)
+		}
+	}
 }
 
 // NewSlice converts a valid EndpointSlice.

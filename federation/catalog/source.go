@@ -36,6 +36,11 @@ func (c *Catalog) removeUnnamed(src *source, named map[recordID]struct{}, touche
 			delete(c.rejected, r)
 		}
 	}
+	for key := range src.routes {
+		if _, ok := named[recordID{src.id, model.KindRoute, key}]; !ok {
+			c.remove(src, model.KindRoute, key, touched)
+		}
+	}
 	for service, con := range src.services {
 		if _, ok := named[recordID{src.id, model.KindService, service}]; !ok {
 			c.remove(src, model.KindService, service, touched)
@@ -55,7 +60,7 @@ func (c *Catalog) remove(src *source, kind, key string, touched changes) {
 }
 
 func (c *Catalog) applyRecord(src *source, r *feed.Record, touched changes) {
-	if r.Kind != model.KindService && r.Kind != model.KindEndpointSlice {
+	if r.Kind != model.KindService && r.Kind != model.KindEndpointSlice && r.Kind != model.KindRoute {
 		return
 	}
 	err := c.put(src, r.Kind, r.Key, r.Value, touched)
@@ -67,6 +72,9 @@ func (c *Catalog) applyRecord(src *source, r *feed.Record, touched changes) {
 
 // put sets the value of a key, or removes the key if value is nil. If it returns an error, nothing has changed.
 func (c *Catalog) put(src *source, kind, key string, value []byte, touched changes) error {
+	if kind == model.KindRoute {
+		return c.putRoute(src, key, value)
+	}
 	service, slice := key, ""
 	if kind == model.KindEndpointSlice {
 		var ok bool
