@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	dynamicfake "k8s.io/client-go/dynamic/fake"
 	corefake "k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
@@ -74,14 +75,17 @@ func TestAClusterGetsTheServicesOfOthersWhileItImports(t *testing.T) {
 	eventually(t, "neither, once the Cluster has no spec.imports", func() bool { return count() == 0 })
 }
 
-// connect returns a connection to a cluster in which the agent has no rights to Istio's objects.
+// connect returns a connection to a cluster in which the agent has no rights to Istio's objects, and there are no routes.
 func connect(core *corefake.Clientset, exports *mcsfake.Clientset) *kubernetes.Connection {
 	entries := schema.GroupVersionResource{Group: "networking.istio.io", Version: "v1", Resource: "serviceentries"}
-	others := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{entries: "ServiceEntryList"})
-	others.PrependReactor("*", "*", func(clienttesting.Action) (bool, runtime.Object, error) {
+	routes := schema.GroupVersion{Group: "gateway.networking.k8s.io", Version: "v1"}
+	others := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{
+		entries: "ServiceEntryList", routes.WithResource("httproutes"): "HTTPRouteList", routes.WithResource("grpcroutes"): "GRPCRouteList",
+	})
+	others.PrependReactor("*", entries.Resource, func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewForbidden(entries.GroupResource(), "", nil)
 	})
-	c := kubernetes.NewConnection(core, exports, quiet)
+	c := kubernetes.NewConnection(core, exports, metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), quiet)
 	c.Dynamic = others
 	return c
 }

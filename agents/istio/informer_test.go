@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	corefake "k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
 	"pentad.dev/pentad/agents/kubernetes"
@@ -20,7 +21,7 @@ import (
 
 func TestAMissingRightIsRetriedAndReportedOnlyWhileTheSinkIsOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Sink{connection: kubernetes.NewConnection(corefake.NewClientset(), mcsfake.NewSimpleClientset(), slog.New(slog.DiscardHandler))}
+		s := &Sink{connection: kubernetes.NewConnection(corefake.NewClientset(), mcsfake.NewSimpleClientset(), metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), slog.New(slog.DiscardHandler))}
 		var calls atomic.Int32
 		var granted atomic.Bool
 		go func() {

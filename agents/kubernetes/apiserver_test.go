@@ -51,6 +51,7 @@ func newAPIServer(t testing.TB, endpoints int) *apiServer {
 	a.serve("/apis/discovery.k8s.io/v1/endpointslices", discoveryv1.SchemeGroupVersion, slices)
 	a.serve("/api/v1/namespaces", corev1.SchemeGroupVersion, &corev1.NamespaceList{ListMeta: meta, Items: []corev1.Namespace{*namespace("shop", nil)}})
 	a.serve("/api/v1/nodes", corev1.SchemeGroupVersion, &corev1.NodeList{ListMeta: meta})
+	a.servePods()
 	server := httptest.NewServer(a)
 	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
 	a.url = server.URL
@@ -71,6 +72,25 @@ func fullSlice(service string, number int) *discoveryv1.EndpointSlice {
 		})
 	}
 	return s
+}
+
+// servePods lists the metadata of the pods of all slices, with the labels of a usual Deployment.
+func (a *apiServer) servePods() {
+	a.Helper()
+	pods := metav1.PartialObjectMetadataList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "PartialObjectMetadataList"}, ListMeta: metav1.ListMeta{ResourceVersion: "1"},
+	}
+	for _, s := range a.slices {
+		for _, e := range s.Endpoints {
+			pods.Items = append(pods.Items, *labelledPod(e.TargetRef.Name, e.TargetRef.UID, map[string]string{
+				"app.kubernetes.io/name": s.Labels[discoveryv1.LabelServiceName], "app.kubernetes.io/version": "1.2.3", "pod-template-hash": "6c9f7d8b5",
+			}))
+		}
+	}
+	info, _ := runtime.SerializerInfoForMediaType(scheme.Codecs.SupportedMediaTypes(), runtime.ContentTypeProtobuf)
+	text, err := runtime.Encode(info.Serializer, &pods)
+	check(a, err)
+	a.lists["/api/v1/pods"] = text
 }
 
 func (a *apiServer) serve(path string, version runtime.GroupVersioner, list runtime.Object) {

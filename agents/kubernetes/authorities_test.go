@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 )
@@ -23,7 +24,7 @@ import (
 func TestEveryNamespaceHasTheAuthorities(t *testing.T) {
 	core := fake.NewClientset(namespace("shop", nil), &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: roleName, UID: "role"}},
 		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: AuthoritiesName}, Data: map[string]string{AuthoritiesFile: "made by hand"}})
-	c := NewConnection(core, mcsfake.NewSimpleClientset(), quiet)
+	c := NewConnection(core, mcsfake.NewSimpleClientset(), metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), quiet)
 	var current atomic.Value
 	current.Store("first")
 	a := NewAuthorities(c, func() []byte { return []byte(current.Load().(string)) }, func() bool { return true }, quiet)
@@ -63,7 +64,7 @@ func TestANamespaceWithAFullQuotaIsNoProblemOfTheCluster(t *testing.T) {
 	core.PrependReactor("patch", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewForbidden(corev1.Resource("configmaps"), AuthoritiesName, errors.New("exceeded quota: small"))
 	})
-	c := NewConnection(core, mcsfake.NewSimpleClientset(), quiet)
+	c := NewConnection(core, mcsfake.NewSimpleClientset(), metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), quiet)
 	a := NewAuthorities(c, nil, nil, quiet)
 	if err := a.write(t.Context(), "shop", "authorities", nil); !apierrors.IsForbidden(err) {
 		t.Fatalf("got %v, want the refusal", err)

@@ -28,7 +28,9 @@ type changed struct {
 	services map[cache.ObjectName]map[string]bool
 	// namespaces are those whose labels changed.
 	namespaces map[string]bool
-	nodes      bool
+	// pods are those that are new, gone or have other labels.
+	pods  map[cache.ObjectName]bool
+	nodes bool
 	// selected are the namespaces whose Services are all exported; nil: no change.
 	selected labels.Selector
 }
@@ -38,7 +40,7 @@ func newChanges() *changes {
 }
 
 func newChanged() changed {
-	return changed{services: map[cache.ObjectName]map[string]bool{}, namespaces: map[string]bool{}}
+	return changed{services: map[cache.ObjectName]map[string]bool{}, namespaces: map[string]bool{}, pods: map[cache.ObjectName]bool{}}
 }
 
 // take returns what has changed since the last call.
@@ -65,18 +67,24 @@ func (c *changes) service(namespace, name string) {
 }
 
 func (c *changes) slice(s *discoveryv1.EndpointSlice) {
-	c.add(func(c *changed) {
-		at := serviceOf(s)
-		slices, known := c.services[at]
-		if known && slices == nil {
-			return // the whole Service changed
-		}
-		if slices == nil {
-			slices = map[string]bool{}
-			c.services[at] = slices
-		}
-		slices[s.Name] = true
-	})
+	c.add(func(c *changed) { c.slice(s) })
+}
+
+func (c *changed) slice(s *discoveryv1.EndpointSlice) {
+	at := serviceOf(s)
+	slices, known := c.services[at]
+	if known && slices == nil {
+		return // the whole Service changed
+	}
+	if slices == nil {
+		slices = map[string]bool{}
+		c.services[at] = slices
+	}
+	slices[s.Name] = true
+}
+
+func (c *changes) pod(p *pod) {
+	c.add(func(c *changed) { c.pods[cache.MetaObjectToName(p)] = true })
 }
 
 func (c *changes) namespace(name string) {
@@ -106,6 +114,7 @@ func (c *changes) follow(from *Connection) (synced []cache.DoneChecker, stop fun
 		handle(from.EndpointSlices, c.slice, nil, &synced, &ends),
 		handle(from.Namespaces, func(n *corev1.Namespace) { c.namespace(n.Name) },
 			func(a, b *corev1.Namespace) bool { return maps.Equal(a.Labels, b.Labels) }, &synced, &ends),
+		handle(from.Pods, c.pod, samePod, &synced, &ends),
 		handle(from.Nodes, func(*corev1.Node) { c.node() }, sameReadiness, &synced, &ends),
 	}
 	if err := errors.Join(errs...); err != nil {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	clientset "k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/clientcmd"
@@ -44,7 +45,7 @@ type Informer[T cache.Object] = cache.TypedSharedIndexInformer[T]
 // cluster is watched only once. Methods may be called from any goroutine.
 //
 // The informers run while Run does. An object in them lacks what nobody reads: managed fields, the last applied configuration,
-// the target references of endpoints, and all of a Node but its name and the condition Ready.
+// all of a pod but its name and labels, and all of a Node but its name and the condition Ready.
 type Connection struct {
 	// Core is the client for the kinds of Kubernetes itself, MCS the one for ServiceExports and ServiceImports.
 	Core clientset.Interface
@@ -58,6 +59,7 @@ type Connection struct {
 	EndpointSlices Informer[*discoveryv1.EndpointSlice]
 	Namespaces     Informer[*corev1.Namespace]
 	Nodes          Informer[*corev1.Node]
+	Pods           Informer[*metav1.PartialObjectMetadata]
 	ServiceExports Informer[*mcsv1beta1.ServiceExport]
 	ServiceImports Informer[*mcsv1beta1.ServiceImport]
 	// Authorities are the ConfigMaps that are called AuthoritiesName, and Roles has the agent's ClusterRole.
@@ -92,7 +94,11 @@ func Connect(cfg Config, log *slog.Logger) (*Connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes: %w", err)
 	}
-	c := NewConnection(own, exports, log)
+	partial, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("kubernetes: %w", err)
+	}
+	c := NewConnection(own, exports, partial, log)
 	if c.Dynamic, err = dynamic.NewForConfig(config); err != nil {
 		return nil, fmt.Errorf("kubernetes: %w", err)
 	}
@@ -114,13 +120,14 @@ func (c Config) restConfig() (*rest.Config, error) {
 	return config, nil
 }
 
-// NewConnection makes a connection from two clients of the same API server.
-func NewConnection(core clientset.Interface, exports mcs.Interface, log *slog.Logger) *Connection {
+// NewConnection makes a connection from clients of the same API server.
+func NewConnection(core clientset.Interface, exports mcs.Interface, partial metadata.Interface, log *slog.Logger) *Connection {
 	c := &Connection{Core: core, MCS: exports, access: newAccess(log)}
 	c.Services = AddInformer(c, corev1.Resource("services"), &corev1.Service{}, core.CoreV1().Services(""))
 	c.EndpointSlices = AddInformer(c, discoveryv1.Resource("endpointslices"), &discoveryv1.EndpointSlice{}, core.DiscoveryV1().EndpointSlices(""))
 	c.Namespaces = AddInformer(c, corev1.Resource("namespaces"), &corev1.Namespace{}, core.CoreV1().Namespaces())
 	c.Nodes = AddInformer(c, corev1.Resource("nodes"), &corev1.Node{}, core.CoreV1().Nodes())
+	c.Pods = AddInformer(c, corev1.Resource("pods"), &pod{}, partial.Resource(corev1.SchemeGroupVersion.WithResource("pods")))
 	c.ServiceExports = AddInformer(c, mcsv1beta1.Resource("serviceexports"), &mcsv1beta1.ServiceExport{},
 		exports.MulticlusterV1beta1().ServiceExports(""))
 	c.ServiceImports = AddInformer(c, mcsv1beta1.Resource("serviceimports"), &mcsv1beta1.ServiceImport{},
@@ -185,6 +192,7 @@ func AddInformer[T interface {
 // indexers are those of all informers.
 var indexers = cache.Indexers{
 	cache.NamespaceIndex: cache.MetaNamespaceIndexFunc,
+	byPodNamespace:       podNamespaces,
 	ByService: func(object any) ([]string, error) {
 		if slice, ok := object.(*discoveryv1.EndpointSlice); ok && slice.Labels[discoveryv1.LabelServiceName] != "" {
 			return []string{serviceOf(slice).String()}, nil
@@ -212,10 +220,8 @@ func slim(object any) (any, error) {
 		delete(o.GetAnnotations(), corev1.LastAppliedConfigAnnotation)
 	}
 	switch o := object.(type) {
-	case *discoveryv1.EndpointSlice:
-		for i := range o.Endpoints {
-			o.Endpoints[i].TargetRef = nil
-		}
+	case *pod:
+		return slimPod(o), nil
 	case *rbacv1.ClusterRole:
 		o.Rules = nil
 	case *corev1.Node:

@@ -33,7 +33,7 @@ type keeper func(e *discoveryv1.Endpoint, address string, state modelpb.Endpoint
 
 // translateSlice returns the record of a slice; nil: it has nothing to say. The ports are those of the Service's record, by the names
 // that they have in the Service.
-func translateSlice(service string, ports map[string]string, s *discoveryv1.EndpointSlice, keep keeper) *modelpb.EndpointSlice {
+func (o objects) translateSlice(service string, ports map[string]string, s *discoveryv1.EndpointSlice, keep keeper) *modelpb.EndpointSlice {
 	message := &modelpb.EndpointSlice{Service: service}
 	var numbers []uint32
 	for _, p := range s.Ports {
@@ -57,6 +57,10 @@ func translateSlice(service string, ports map[string]string, s *discoveryv1.Endp
 		if parsed = parsed.Unmap(); err != nil || seen[parsed] {
 			continue
 		}
+		labels, known := o.labelsOf(s, e)
+		if !known {
+			continue
+		}
 		seen[parsed] = true
 		address := parsed.String()
 		state, gone := stateOf(e.Conditions)
@@ -65,7 +69,7 @@ func translateSlice(service string, ports map[string]string, s *discoveryv1.Endp
 				continue
 			}
 		}
-		message.Endpoints = append(message.Endpoints, &modelpb.Endpoint{Address: address, Ports: numbers, State: state, Details: endpointDetails(e)})
+		message.Endpoints = append(message.Endpoints, &modelpb.Endpoint{Address: address, Ports: numbers, State: state, Details: endpointDetails(e, labels)})
 	}
 	if len(message.Endpoints) == 0 {
 		return nil
@@ -73,13 +77,13 @@ func translateSlice(service string, ports map[string]string, s *discoveryv1.Endp
 	return message
 }
 
-func endpointDetails(e *discoveryv1.Endpoint) *modelpb.EndpointDetails {
-	d := &modelpb.EndpointDetails{Hostname: deref(e.Hostname), Node: deref(e.NodeName)}
+func endpointDetails(e *discoveryv1.Endpoint, labels map[string]string) *modelpb.EndpointDetails {
+	d := &modelpb.EndpointDetails{Hostname: deref(e.Hostname), Node: deref(e.NodeName), Labels: labels}
 	// Kubernetes takes every text for a zone, also from people who write slices.
 	if zone := deref(e.Zone); model.IsLabelValue(zone) {
 		d.Zone = zone
 	}
-	if d.Hostname == "" && d.Node == "" && d.Zone == "" {
+	if d.Hostname == "" && d.Node == "" && d.Zone == "" && len(labels) == 0 {
 		return nil
 	}
 	return d

@@ -135,6 +135,7 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 	r := &reading{source: s, out: out, seen: seen, conditions: conditions, events: events, translator: newTranslator(objects{
 		services: s.connection.Services.GetIndexer(), slices: s.connection.EndpointSlices.GetIndexer(),
 		namespaces: s.connection.Namespaces.GetIndexer(), nodes: s.connection.Nodes.GetIndexer(), exports: s.connection.ServiceExports.GetIndexer(),
+		pods: s.connection.Pods.GetIndexer(),
 	})}
 	return r.run(ctx, complete)
 }
@@ -229,6 +230,9 @@ func (r *reading) changes() []feed.Change {
 		for _, key := range keys {
 			taken.services[objectName(key)] = nil
 		}
+	}
+	for _, s := range t.slicesWith(taken.pods) {
+		taken.slice(s)
 	}
 	for at, slices := range taken.services {
 		changes = append(changes, t.update(at, slices)...)

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	corefake "k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/record"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
@@ -35,6 +36,7 @@ type site struct {
 	*testing.T
 	core    *corefake.Clientset
 	exports *mcsfake.Clientset
+	pods    *metadatafake.FakeMetadataClient
 	sink    *recorder
 	dir     string
 	// declared gets the steps of the intent.
@@ -43,6 +45,7 @@ type site struct {
 
 func newSite(t *testing.T, objects ...runtime.Object) *site {
 	s := &site{T: t, core: corefake.NewClientset(), exports: mcsfake.NewSimpleClientset(), sink: newRecorder(), dir: t.TempDir(), declared: make(chan feed.Batch, 10)}
+	s.pods = metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme())
 	for _, o := range objects {
 		check(t, s.core.Tracker().Add(o))
 	}
@@ -70,7 +73,7 @@ func (s *site) declare(spec string) {
 // run runs the source until the returned function is called.
 func (s *site) run() (stop func()) {
 	s.Helper()
-	connection := NewConnection(s.core, s.exports, quiet)
+	connection := NewConnection(s.core, s.exports, s.pods, quiet)
 	reader, err := (&Settings{Connection: connection}).New(source.Environment{Name: "kubernetes", Cluster: "hz-a-k8s", Intent: s, Dir: s.dir, Log: quiet})
 	check(s, err)
 	ctx, cancel := context.WithCancel(context.Background())

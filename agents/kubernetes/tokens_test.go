@@ -8,6 +8,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	corefake "k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
 
@@ -34,7 +35,7 @@ func TestTheAPIServerSaysWhoseTokenItIs(t *testing.T) {
 			review.Status = c.status
 			return true, review, nil
 		})
-		got, err := NewConnection(core, mcsfake.NewSimpleClientset(), slog.New(slog.DiscardHandler)).Account(t.Context(), "token", "pentad/k1")
+		got, err := NewConnection(core, mcsfake.NewSimpleClientset(), metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), slog.New(slog.DiscardHandler)).Account(t.Context(), "token", "pentad/k1")
 		if got != c.want || errors.Is(err, pods.ErrToken) != (c.want == pods.Account{}) {
 			t.Errorf("%s: %+v, %v, want %+v", name, got, err, c.want)
 		}

@@ -19,7 +19,7 @@ import (
 
 // objects are the cluster's objects: the caches of informers, or those of a test.
 type objects struct {
-	services, slices, namespaces, nodes, exports cache.Indexer
+	services, slices, namespaces, nodes, exports, pods cache.Indexer
 }
 
 // get returns an object, or nil.
@@ -242,7 +242,7 @@ func (t *translator) updateSlice(changes []feed.Change, have *said, service *cor
 		for _, p := range service.Spec.Ports {
 			ports[p.Name] = portName(p)
 		}
-		message := translateSlice(serviceName(service.Namespace, service.Name), ports, slice, t.keeper(before, &after))
+		message := t.translateSlice(serviceName(service.Namespace, service.Name), ports, slice, t.keeper(before, &after))
 		if message != nil {
 			change.Value, _ = model.Encode(message) // names and addresses are valid UTF-8
 		}

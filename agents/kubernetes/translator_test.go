@@ -34,7 +34,7 @@ var rewrite = flag.Bool("update", false, "write testdata/out anew")
 // emptyObjects are those of a cluster with nothing in it.
 func emptyObjects() objects {
 	empty := func() cache.Indexer { return cache.NewIndexer(cache.MetaNamespaceKeyFunc, indexers) }
-	return objects{services: empty(), slices: empty(), namespaces: empty(), nodes: empty(), exports: empty()}
+	return objects{services: empty(), slices: empty(), namespaces: empty(), nodes: empty(), exports: empty(), pods: empty()}
 }
 
 // add puts an object where informers would.
@@ -42,7 +42,7 @@ func (o objects) add(t testing.TB, object any) {
 	t.Helper()
 	into := map[string]cache.Indexer{
 		"*v1.Service": o.services, "*v1.EndpointSlice": o.slices, "*v1.Namespace": o.namespaces, "*v1.Node": o.nodes,
-		"*v1beta1.ServiceExport": o.exports,
+		"*v1beta1.ServiceExport": o.exports, "*v1.PartialObjectMetadata": o.pods,
 	}[fmt.Sprintf("%T", object)]
 	slimmed, err := slim(object)
 	check(t, err, into.Add(slimmed))

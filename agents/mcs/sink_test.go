@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+	metadatafake "k8s.io/client-go/metadata/fake"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/cache"
 	mcsfake "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned/fake"
@@ -59,7 +60,7 @@ func newCluster(t *testing.T, namespaces ...string) *cluster {
 	})
 	c.core.PrependReactor("*", "*", refuse)
 	c.imports.PrependReactor("*", "*", refuse)
-	connection := kubernetes.NewConnection(c.core, c.imports, slog.New(slog.DiscardHandler))
+	connection := kubernetes.NewConnection(c.core, c.imports, metadatafake.NewSimpleMetadataClient(metadatafake.NewTestScheme()), slog.New(slog.DiscardHandler))
 	c.active.Store(true)
 	c.writer = imports.NewWriter(connection, NewSink(connection), c, c.active.Load, slog.New(slog.DiscardHandler))
 	var running sync.WaitGroup

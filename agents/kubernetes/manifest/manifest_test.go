@@ -195,7 +195,7 @@ func TestOnlyImportsNeedRightsToWrite(t *testing.T) {
 		c := example()
 		c.Imports, c.ServiceEntries = imports, entries
 		for _, rule := range find[*rbacv1.ClusterRole](t, decode(t, render(t, c)), Agent).Rules {
-			if !slices.Contains(rule.Verbs, "get") {
+			if !slices.Contains(rule.Verbs, "get") && !slices.Equal(rule.Verbs, []string{"list", "watch"}) {
 				all = append(all, strings.Join(rule.Verbs, ",")+" "+strings.Join(rule.Resources, ","))
 			}
 			if slices.Contains(append(rule.Verbs, rule.Resources...), "*") {
@@ -205,7 +205,7 @@ func TestOnlyImportsNeedRightsToWrite(t *testing.T) {
 		return all
 	}
 	without := []string{
-		"patch serviceexports/status", "create,patch events", "create tokenreviews", "list,watch,create,patch configmaps", "list,watch clusterroles",
+		"patch serviceexports/status", "patch grpcroutes/status,httproutes/status", "create,patch events", "create tokenreviews", "list,watch,create,patch configmaps",
 	}
 	if got := writes(false, false); !slices.Equal(got, without) {
 		t.Errorf("without imports: %q, want %q", got, without)

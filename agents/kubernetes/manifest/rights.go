@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-const multicluster = "multicluster.x-k8s.io"
+const multicluster, gatewayAPI = "multicluster.x-k8s.io", "gateway.networking.k8s.io"
 
 // accounts returns the ServiceAccounts. Relays have no rights in the cluster, and get no token of it.
 func (c Config) accounts() []runtime.Object {
@@ -48,9 +48,12 @@ func (c Config) clusterRules() []rbacv1.PolicyRule {
 	read := []string{"get", "list", "watch"}
 	rules := []rbacv1.PolicyRule{
 		may("", read, "namespaces", "nodes", "services"),
+		may("", []string{"list", "watch"}, "pods"), // for their labels. Kubernetes has no right to metadata alone
 		may("discovery.k8s.io", read, "endpointslices"),
 		may(multicluster, read, "serviceexports", "serviceimports"),
 		may(multicluster, []string{"patch"}, "serviceexports/status"),
+		may(gatewayAPI, []string{"list", "watch"}, "grpcroutes", "httproutes"),
+		may(gatewayAPI, []string{"patch"}, "grpcroutes/status", "httproutes/status"),
 		may("", []string{"create", "patch"}, "events"),
 		may("authentication.k8s.io", []string{"create"}, "tokenreviews"),
 		// The API server checks the name also for create, because the agent creates by server-side apply.

@@ -1,4 +1,4 @@
-# Both ports have the same instances, so they share an entry. Left out are: UDP, what isn't ready, loopback, and a pod's second address.
+# Both ports have the same instances, so they share an entry. Left out are: UDP, what isn't ready, a lane, loopback, and a pod's second address.
 spread: All
 clusters:
   a1-k8s:
@@ -12,6 +12,7 @@ clusters:
       - {address: "fd00:1::1", ports: [8080, 9000, 53]}
       - {address: 10.1.0.2, ports: [8080, 9000, 53], state: ENDPOINT_STATE_DRAINING}
       - {address: 10.1.0.3, ports: [8080, 9000, 53], state: ENDPOINT_STATE_UNHEALTHY}
+      - {address: 10.1.0.4, ports: [8080, 9000, 53], details: {labels: {pentad.dev/lane: blue}}}
       - {address: 127.0.0.1, ports: [8080, 9000, 53]}
   b1-vm:
     service: {ports: [{name: http, number: 80}, {name: grpc, number: 9000}]}

@@ -16,4 +16,5 @@ clusters:
       endpoints:
       - {address: 10.1.0.1, ports: [5432], details: {hostname: orders-0}}
       - {address: 10.1.0.2, ports: [5432], details: {hostname: orders-1}}
+      - {address: 10.1.0.3, ports: [5432], details: {hostname: orders-2, labels: {pentad.dev/lane: blue}}} # a lane is left out
     - {portNames: [tcp-5432], endpoints: [{address: "fd00:1::1", ports: [5432], details: {hostname: orders-0}}]}
