@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/agents/agent"
 	"pentad.dev/pentad/agents/exports"
+	"pentad.dev/pentad/agents/gatewayapi"
 	"pentad.dev/pentad/agents/imports"
 	"pentad.dev/pentad/agents/intent"
 	"pentad.dev/pentad/agents/istio"
@@ -180,6 +181,12 @@ func (p *Process) newAgent(metrics prometheus.Registerer) (*agent.Agent, error) 
 		})
 		if err != nil {
 			return nil, err
+		}
+		if _, ok := s.Settings.(*kubernetes.Settings); ok {
+			sources[s.Name] = gatewayapi.New(gatewayapi.Config{
+				Cluster: p.config.Cluster, Services: sources[s.Name], Connection: p.replica.connection, Intent: p.intent, Others: p.exports,
+				Own: func() *feed.Set { return p.agent.Feeds() }, Active: p.replica.lease.Confirmed, Log: p.log,
+			})
 		}
 	}
 	config := agent.Config{

@@ -56,6 +56,12 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
+// follows reports whether a feed has the services of another cluster.
+func (c Config) follows(id feed.ID) bool {
+	cluster, source, ok := model.SplitFeedID(id)
+	return ok && cluster != c.Cluster && source != model.ReportsSource
+}
+
 // Export is a service as one cluster exports it.
 type Export struct {
 	Cluster string
@@ -86,10 +92,7 @@ func New(cfg Config) (*Follower, error) {
 	wanted := feed.NewFilter([]string{model.KindService}, nil)
 	follower, err := feed.NewFollower(feed.FollowerConfig{
 		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)),
-		Want: func(id feed.ID) (feed.Filter, bool) {
-			cluster, source, ok := model.SplitFeedID(id)
-			return wanted, ok && cluster != cfg.Cluster && source != model.ReportsSource
-		},
+		Want:      func(id feed.ID) (feed.Filter, bool) { return wanted, cfg.follows(id) },
 		Validator: func(_ feed.ID, r *feed.Record) error { return model.Check(r.Kind, r.Key, r.Value) },
 		Heartbeat: cfg.Heartbeat, Dialer: cfg.Dial, Log: cfg.Log,
 	})
@@ -102,6 +105,20 @@ func (f *Follower) Run(ctx context.Context) error {
 	group.Go(func() error { return f.set.Run(ctx) })
 	group.Go(func() error { return f.follower.Run(ctx) })
 	return group.Wait()
+}
+
+// Feeds returns the copies of the feeds. Callers must not change them.
+func (f *Follower) Feeds() *feed.Set { return f.set }
+
+// Complete reports whether the copies have all that one of the servers has announced.
+func (f *Follower) Complete() bool {
+	missing := func(announced feed.PeerFeed) bool {
+		held, ok := f.set.Get(announced.ID)
+		return f.cfg.follows(announced.ID) && (!ok || held.Position().Before(announced.Position))
+	}
+	return slices.ContainsFunc(f.follower.Status(), func(p feed.PeerStatus) bool {
+		return p.Connected && len(p.Feeds) > 0 && !slices.ContainsFunc(p.Feeds, missing)
+	})
 }
 
 // Of returns the exports of a service by other clusters, sorted by cluster. Those that a cluster may not have are left out.

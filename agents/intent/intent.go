@@ -1,5 +1,5 @@
-// Package intent follows the records of the intent that an agent needs: the estate's level, the declared clusters, revoked
-// identities, and the stores with their orders. All parts of the agent share one Follower.
+// Package intent follows the records of the intent that an agent needs: the estate's level, the declared centers, clusters and
+// unitizations, revoked identities, and the stores with their orders. All parts of the agent share one Follower.
 package intent
 
 import (
@@ -66,7 +66,9 @@ func New(cfg Config) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted := feed.NewFilter([]string{v1alpha1.KindCluster, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity}, nil)
+	wanted := feed.NewFilter([]string{
+		v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity,
+	}, nil)
 	follower, err := feed.NewFollower(feed.FollowerConfig{
 		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience,
 		Want:      func(id feed.ID) (feed.Filter, bool) { return wanted, id == feed.IntentID },
