@@ -73,6 +73,8 @@ type pools struct {
 	all []pool
 	// states is keyed by the name of the cluster.
 	states map[string]poolState
+	// backends are the services that routes of the Gateway API name.
+	backends map[string]backendService
 }
 
 type poolState struct {
