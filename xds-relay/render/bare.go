@@ -13,7 +13,7 @@ import (
 
 // A resource whose content depends on the policy of its service has a second record in the feed: its bare form, for data planes that
 // reject the policy (rule 11). The kind is barePrefix and the type URL. The value is a line with the service and a hash of the policy,
-// followed by the Body.
+// followed by the Body. Routes of the Gateway API count as a part of the policy.
 //
 // Endpoints have no bare form. A policy only chooses and orders them, which no data plane can reject, and it may have a reason to keep
 // calls out of a region.
@@ -41,25 +41,26 @@ func BareOf(kind string, value []byte) (Bare, bool) {
 
 // bareForms returns the records of the bare forms for a rendering.
 func bareForms(before, now rendering, v View) ([]Resource, error) {
-	if now.service.Policy == nil {
+	if now.service.Policy == nil && now.service.Routes == nil {
 		return nil, nil
 	}
 	if shared(before.clusters, now.clusters) && shared(before.routes, now.routes) {
 		return before.bare, nil
 	}
 	policy, policyErr := json.Marshal(now.service.Policy)
+	gamma, gammaErr := gammaVersion(now.service)
 	s := *now.service
-	s.Policy = nil
+	s.Policy, s.Routes = nil, nil
 	bareClusters, clustersErr := clusters(&s, now.pools, v)
 	bareRoutes, _, routesErr := routes(&s, now.cells, now.pools, v)
-	if err := errors.Join(policyErr, clustersErr, routesErr); err != nil {
+	if err := errors.Join(policyErr, gammaErr, clustersErr, routesErr); err != nil {
 		return nil, err
 	}
 	full := map[Name][]byte{}
 	for _, res := range slices.Concat(now.clusters, now.routes) {
 		full[Name{res.Type, res.Name}] = res.Body
 	}
-	line := fmt.Appendf(nil, "%s %016x\n", s.Name, xxhash.Sum64(policy))
+	line := fmt.Appendf(nil, "%s %016x\n", s.Name, xxhash.Sum64(append(policy, gamma...)))
 	var out []Resource
 	for _, res := range slices.Concat(bareClusters, bareRoutes) {
 		if !bytes.Equal(res.Body, full[Name{res.Type, res.Name}]) {

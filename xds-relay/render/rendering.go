@@ -33,7 +33,7 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 	if err := v.Validate(); err != nil {
 		return rendering{}, err
 	}
-	s = s.OverTCP()
+	s = v.withGamma(s).OverTCP()
 	if v.Class == ClassGateway {
 		var refused string
 		if s, refused = public(s); len(s.Ports) == 0 {
@@ -44,8 +44,9 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 		s = onlyIn(v.Cluster, s)
 	}
 	now := rendering{service: s}
-	var errs [5]error
+	var errs [6]error
 	now.pools, now.poolAssignments, errs[4] = renderPools(s, v)
+	errs[5] = now.renderBackends(v)
 	same := likenessOf(before, now, v)
 	if v.hasUnits(s) {
 		now.cells, now.assignments, errs[0] = cellAssignments(before, s, v)
@@ -84,7 +85,7 @@ func likenessOf(before, now rendering, v View) likeness {
 		clusters: shape && balanced && slices.EqualFunc(unitCells(before.service), unitCells(s), func(a, b *catalog.Cell) bool {
 			return a.Name == b.Name
 		}),
-		routes: shape && before.service.Units.Alike(s.Units),
+		routes: shape && before.service.Units.Alike(s.Units) && before.service.Routes == s.Routes,
 	}
 }
 

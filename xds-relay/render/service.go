@@ -209,7 +209,7 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 	} else {
 		var err error
 		f.retries = host.GetRetryPolicy()
-		host.Routes, err = f.refine(host.GetRoutes(), f.view.rulesOf(s))
+		host.Routes, err = f.refineHTTP(host.GetRoutes())
 		b.fail(err)
 	}
 	if class == ClassGRPC {

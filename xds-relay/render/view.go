@@ -53,7 +53,8 @@ type View struct {
 	Class Class
 	// Region and Center say where the data planes are. Failover starts from there.
 	Region, Center string
-	// Cluster is the cluster to which network gateways lead. Other classes ignore it.
+	// Cluster is the cluster to which network gateways lead. For other data planes, it is the relay's cluster if they are in it, and its
+	// routes of the Gateway API apply to them.
 	Cluster string
 
 	// broken is a set of rules that a test breaks on purpose.
