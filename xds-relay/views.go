@@ -33,9 +33,9 @@ type class struct {
 // class gets the default, so the resources of this must suit the least capable one. To serve another class, add it here.
 func classes(at process.Place, cluster string) []class {
 	return []class{
-		{view: render.View{Class: render.ClassGRPC, Region: at.Region, Center: at.Center}},
+		{view: render.View{Class: render.ClassGRPC, Region: at.Region, Center: at.Center, Cluster: cluster}},
 		{
-			view:      render.View{Class: render.ClassEnvoy, Region: at.Region, Center: at.Center},
+			view:      render.View{Class: render.ClassEnvoy, Region: at.Region, Center: at.Center, Cluster: cluster},
 			takes:     func(n serve.Node) bool { return n.Agent == "envoy" },
 			listeners: func(n serve.Node) ([]string, error) { return render.ClassEnvoy.Listeners(n.Metadata) },
 		},
@@ -87,6 +87,9 @@ func (p *pipeline) choose(n serve.Node) (*serve.View, error) {
 		p.catalog.Read(func(c *catalog.Catalog) {
 			if region, ok := c.Region(n.Center); ok {
 				wanted.view.Region, wanted.view.Center = region, n.Center
+				if wanted.view.Class != render.ClassNetworkGateway {
+					wanted.view.Cluster = "" // the routes of this cluster are not for them
+				}
 			}
 		})
 	}

@@ -104,3 +104,21 @@ func TestARelayRendersALimitedNumberOfViewsForOtherCenters(t *testing.T) {
 		}
 	}
 }
+
+func TestRoutesOfTheClusterAreNotForDataPlanesOfAnotherCenter(t *testing.T) {
+	h := newHeld(t)
+	p, _ := run(t, h)
+	eventually(t, "<nil>", func() string { return fmt.Sprint(p.catalog.Ready()) })
+	for _, n := range []serve.Node{{Center: "sh-a"}, {Agent: "envoy", Center: "sh-a"}, {Agent: "envoy", Center: "hz-a"}} {
+		if _, err := p.choose(n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got []string
+	for _, r := range p.renditions {
+		got = append(got, fmt.Sprintf("%s in %s: %q", r.view.Class, r.view.Center, r.view.Cluster))
+	}
+	if want := `[grpc in hz-a: "hz-a" grpc in sh-a: "" envoy in sh-a: "" envoy in hz-a: "hz-a"]`; fmt.Sprint(got) != want {
+		t.Errorf("the views and their clusters are %s, want %s", got, want)
+	}
+}

@@ -2,6 +2,7 @@ package render
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -36,6 +37,8 @@ type scenario struct {
 	Unitizations map[string]v1alpha1.UnitizationSpec   `json:"unitizations"`
 	Ownership    map[string]v1alpha1.UnitizationStatus `json:"ownership"`
 	OnDemand     []Name                                `json:"onDemand"`
+	// Routes contains records of routes. The relay is then in the cluster with the name of the view's center, which has them.
+	Routes []json.RawMessage `json:"routes"`
 }
 
 type scenarioView struct {
@@ -84,6 +87,9 @@ func (s scenario) enact(t testing.TB) *world {
 	}
 	for name, status := range s.Ownership {
 		w.own(name, status)
+	}
+	for _, r := range s.Routes {
+		w.route(s.View.Center, r)
 	}
 	return w
 }
