@@ -101,12 +101,18 @@ func TestAClusterGetsServiceEntries(t *testing.T) {
 	f.onlyEntries(c, "pentad-pay")
 }
 
+// module returns the folder of a module that go.mod requires.
+func (w *world) module(path string) string {
+	w.Helper()
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", path).Output()
+	w.must(err)
+	return strings.TrimSpace(string(dir))
+}
+
 // installIstio applies the CRD of ServiceEntries from the module istio.io/api.
 func (w *world) installIstio(c providers.Cluster) {
 	w.Helper()
-	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "istio.io/api").Output()
-	w.must(err)
-	all, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(dir)), "kubernetes", "customresourcedefinitions.gen.yaml"))
+	all, err := os.ReadFile(filepath.Join(w.module("istio.io/api"), "kubernetes", "customresourcedefinitions.gen.yaml"))
 	w.must(err)
 	for crd := range strings.SplitSeq(string(all), "\n---\n") {
 		if strings.Contains(crd, "name: serviceentries.networking.istio.io") {

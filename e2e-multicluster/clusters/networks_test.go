@@ -55,7 +55,7 @@ spec:
 `
 
 // The pods of two clusters have no route to each other. A gRPC client and an Envoy in each call a service of the other, while one of the two
-// gateways of each cluster dies.
+// gateways of each cluster dies. Then the same clusters show lanes and routes of the Gateway API.
 func TestNetworksCallEachOtherThroughGateways(t *testing.T) {
 	envoy := envoyExecutable(t)
 	w := open(t, kube.Spec{Name: "hz-a"}, kube.Spec{Name: "sh-a"})
@@ -109,6 +109,8 @@ func TestNetworksCallEachOtherThroughGateways(t *testing.T) {
 	})
 	died()
 	s.must(errors.Join(err, calling.Wait()))
+
+	s.lanesAndRoutes(s.cluster("hz-a"), s.cluster("sh-a"))
 }
 
 func (w *world) node(c providers.Cluster) corev1.Node {

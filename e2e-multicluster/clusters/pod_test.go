@@ -30,6 +30,7 @@ import (
 	_ "google.golang.org/grpc/xds" // the scheme xds:///
 
 	"pentad.dev/pentad/agents/kubernetes/manifest"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/xds-relay/bootstrap/ipv4"
 )
 
@@ -65,7 +66,7 @@ func runsInPod() bool {
 // drain is how long a program still serves after SIGTERM. Until then, clients everywhere have learnt that its pod ends.
 const drain = 5 * time.Second
 
-// serve answers over HTTP and gRPC with the name of the cluster. /call?url=… makes a call from here, and passes on the answer.
+// serve answers over HTTP and gRPC with the name of the cluster. /call?url=…&lane=… makes a call from here, and passes on the answer.
 func serve() error {
 	ending := make(chan os.Signal, 1)
 	signal.Notify(ending, syscall.SIGTERM)
@@ -95,7 +96,7 @@ func serve() error {
 	http.HandleFunc("/call", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 		defer cancel()
-		answer, err := d.call(ctx, r.FormValue("url"))
+		answer, err := d.call(ctx, r.FormValue("url"), r.FormValue("lane"))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 			return
@@ -114,7 +115,12 @@ type dialer struct {
 }
 
 // call returns the answer, which begins with the name of the cluster.
-func (d *dialer) call(ctx context.Context, url string) (string, error) {
+func (d *dialer) call(ctx context.Context, url, lane string) (string, error) {
+	header := http.Header{}
+	if lane != "" {
+		header.Set(v1alpha1.HeaderLane, lane)
+		ctx = metadata.AppendToOutgoingContext(ctx, v1alpha1.HeaderLane, lane)
+	}
 	if strings.HasPrefix(url, "xds:") {
 		return d.callGRPC(ctx, url)
 	}
@@ -122,6 +128,7 @@ func (d *dialer) call(ctx context.Context, url string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	request.Header = header
 	response, err := d.http.Do(request)
 	if err != nil {
 		return "", err
