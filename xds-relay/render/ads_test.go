@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -137,6 +138,7 @@ func (s *adsServer) note(r *discoveryv3.DiscoveryRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
+	case strings.Contains(r.GetErrorDetail().GetMessage(), "xdsChannel is closed"): // grpc-go's answer while it shuts down
 	case r.GetErrorDetail() != nil:
 		s.nacks = append(s.nacks, r.GetTypeUrl()+": "+r.GetErrorDetail().GetMessage())
 	case r.GetResponseNonce() != "":

@@ -130,6 +130,25 @@ resources:
     name: orders:grpc
     routes:
     - match:
+        path: /pentad.None/None
+      route:
+        weighted_clusters:
+          clusters:
+          - name: orders:grpc
+            weight: 1
+          - name: orders:grpc|@hz-a
+            weight: 1
+          - name: orders:grpc|@sh-a
+            weight: 1
+          total_weight: 3
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
+    - match:
         prefix: ""
       route:
         timeout: 0s

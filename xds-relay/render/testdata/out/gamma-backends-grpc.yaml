@@ -159,6 +159,25 @@ resources:
     name: next.shop:grpc
     routes:
     - match:
+        path: /pentad.None/None
+      route:
+        weighted_clusters:
+          clusters:
+          - name: next.shop:grpc
+            weight: 1
+          - name: next.shop:grpc|@hz-a
+            weight: 1
+          - name: next.shop:grpc|@hz-b
+            weight: 1
+          total_weight: 3
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
+    - match:
         headers:
         - exact_match: blue
           name: x-pentad-lane

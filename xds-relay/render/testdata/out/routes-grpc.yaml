@@ -123,6 +123,27 @@ resources:
     name: orders:grpc
     routes:
     - match:
+        path: /pentad.None/None
+      route:
+        weighted_clusters:
+          clusters:
+          - name: orders:grpc
+            weight: 1
+          - name: orders:grpc|track=beta
+            weight: 1
+          - name: orders:grpc|version=v1
+            weight: 1
+          - name: orders:grpc|version=v2
+            weight: 1
+          total_weight: 4
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
+    - match:
         headers:
         - name: x-user-id
           safe_regex_match:

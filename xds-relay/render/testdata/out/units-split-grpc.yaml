@@ -120,6 +120,25 @@ resources:
     name: orders:grpc
     routes:
     - match:
+        path: /pentad.None/None
+      route:
+        weighted_clusters:
+          clusters:
+          - name: orders:grpc/rz01.hz-a
+            weight: 1
+          - name: orders:grpc|version=v1/rz01.hz-a
+            weight: 1
+          - name: orders:grpc|version=v2/rz01.hz-a
+            weight: 1
+          total_weight: 3
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
+    - match:
         headers:
         - exact_match: rz01.hz-a
           name: x-pentad-cell
