@@ -359,7 +359,9 @@ func TestPoliciesChangeUnderCallsOfEveryLanguage(t *testing.T) {
 	for shard, want := range map[string]string{"1": "hz-beta", "25": "PermissionDenied", "33": "Unauthenticated"} {
 		f.expect("orders", shard, want)
 	}
-	f.expect("orders", "0", "sh-1")
+	for _, instance := range []string{"sh-1", "sh-2", "hz-1", "hz-2", "hz-beta"} {
+		f.expect("orders", "0", instance)
+	}
 	f.expectCondition(v1alpha1.ConditionSupported, "grpc: has no budget of retries")
 
 	// Weights change under all callers. New subsets, whose clusters replace the previous ones, come only under those through Envoy.

@@ -43,6 +43,7 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	add(ClassGRPC.String(),
 		ignores(mirror, when(limits.Connections > 0, "limits.connections"), when(limits.CallsPerSecond > 0, "limits.callsPerSecond")),
 		when(mostRetries(policy) > 1 || hasRetries(policy) && limits.RetryPercent > 0, "has no budget of retries, so it repeats a call at most once"),
+		when(policy.HashHeader != "", "ignores hashHeader in Node and in the C core 1.51"),
 		when(policy.HashHeader != "" && splits, "chooses subset and center for each call, and only the instance by hashHeader"))
 	add(ClassGateway.String(), ignores(inRoutes("mirror.service", func(r v1alpha1.Route) bool { return r.Mirror != nil && r.Mirror.Service != "" })))
 	add(ClassEnvoy.String()+" for Dubbo and TCP",

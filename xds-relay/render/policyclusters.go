@@ -2,14 +2,17 @@ package render
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
+	xdstypev3 "github.com/cncf/xds/go/xds/type/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	ringv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/load_balancing_policies/ring_hash/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -53,18 +56,24 @@ func (v View) limit(c *clusterv3.Cluster, policy *v1alpha1.ServicePolicySpec, st
 	return nil
 }
 
-// ringHash lets the hash of a call choose its endpoint. For gRPC it uses the form of gRFC A52, which the C core 1.51 ignores: with
-// RING_HASH, that version crashes (grpc/grpc#31766).
+// ringHash lets the hash of a call choose its endpoint. gRPC clients get a list, and use the first entry that they know (gRFC A52). This
+// keeps two libraries at round robin, whose ring hash is broken:
+//
+//   - The C core 1.51 crashes (grpc/grpc#31766). It ignores the list.
+//   - In Node 1.14, a call hangs if it is the first for an endpoint that is connected already. Only Node knows the name of the first entry.
 func (v View) ringHash(c *clusterv3.Cluster) error {
 	if v.Class.isEnvoy() {
 		c.LbPolicy = clusterv3.Cluster_RING_HASH
 		return nil
 	}
-	ring, err := pack(&ringv3.RingHash{HashFunction: ringv3.RingHash_XX_HASH})
-	c.LoadBalancingPolicy = &clusterv3.LoadBalancingPolicy{Policies: []*clusterv3.LoadBalancingPolicy_Policy{{
-		TypedExtensionConfig: &corev3.TypedExtensionConfig{Name: "envoy.load_balancing_policies.ring_hash", TypedConfig: ring},
-	}}}
-	return err
+	roundRobin, roundRobinErr := structpb.NewStruct(map[string]any{"child_policy": []any{map[string]any{"round_robin": map[string]any{}}}})
+	node, nodeErr := pack(&xdstypev3.TypedStruct{TypeUrl: "type.googleapis.com/xds_wrr_locality", Value: roundRobin})
+	ring, ringErr := pack(&ringv3.RingHash{HashFunction: ringv3.RingHash_XX_HASH})
+	c.LoadBalancingPolicy = &clusterv3.LoadBalancingPolicy{Policies: []*clusterv3.LoadBalancingPolicy_Policy{
+		{TypedExtensionConfig: &corev3.TypedExtensionConfig{Name: "node", TypedConfig: node}},
+		{TypedExtensionConfig: &corev3.TypedExtensionConfig{Name: "envoy.load_balancing_policies.ring_hash", TypedConfig: ring}},
+	}}
+	return errors.Join(roundRobinErr, nodeErr, ringErr)
 }
 
 func hasRetries(policy *v1alpha1.ServicePolicySpec) bool { return mostRetries(policy) > 0 }

@@ -62,6 +62,14 @@ resources:
   load_balancing_policy:
     policies:
     - typed_extension_config:
+        name: node
+        typed_config:
+          '@type': type.googleapis.com/xds.type.v3.TypedStruct
+          type_url: type.googleapis.com/xds_wrr_locality
+          value:
+            child_policy:
+            - round_robin: {}
+    - typed_extension_config:
         name: envoy.load_balancing_policies.ring_hash
         typed_config:
           '@type': type.googleapis.com/envoy.extensions.load_balancing_policies.ring_hash.v3.RingHash
@@ -84,6 +92,14 @@ resources:
   load_balancing_policy:
     policies:
     - typed_extension_config:
+        name: node
+        typed_config:
+          '@type': type.googleapis.com/xds.type.v3.TypedStruct
+          type_url: type.googleapis.com/xds_wrr_locality
+          value:
+            child_policy:
+            - round_robin: {}
+    - typed_extension_config:
         name: envoy.load_balancing_policies.ring_hash
         typed_config:
           '@type': type.googleapis.com/envoy.extensions.load_balancing_policies.ring_hash.v3.RingHash
@@ -105,6 +121,14 @@ resources:
       resource_api_version: V3
   load_balancing_policy:
     policies:
+    - typed_extension_config:
+        name: node
+        typed_config:
+          '@type': type.googleapis.com/xds.type.v3.TypedStruct
+          type_url: type.googleapis.com/xds_wrr_locality
+          value:
+            child_policy:
+            - round_robin: {}
     - typed_extension_config:
         name: envoy.load_balancing_policies.ring_hash
         typed_config:
