@@ -17,20 +17,26 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-// Role is the role of a child. Except for RoleEnvoy, it is also the subcommand that runs it.
+// Role is the role of a child. If the child is Pentad, it is also the subcommand that runs it.
 type Role string
 
 // The roles, in the order in which they start. They stop in the reverse order.
 const (
-	RoleServer Role = "server"
-	RoleRelay  Role = "relay"
-	RoleAgent  Role = "agent"
-	RoleSample Role = "sample"
-	RoleLoad   Role = "load"
-	RoleEnvoy  Role = "envoy" // an Envoy, and the client that uses it
+	RoleServer  Role = "server"
+	RoleRelay   Role = "relay"
+	RoleAgent   Role = "agent"
+	RoleSample  Role = "sample"
+	RolePython  Role = "python" // an instance of the shop's service
+	RoleSidecar Role = "sidecar"
+	RoleInbound Role = "inbound" // the Envoy in front of such an instance
+	RoleGateway Role = "gateway"
+	RoleLoad    Role = "load"
+	RoleEnvoy   Role = "envoy" // an Envoy, and the client that uses it
 )
 
-var startOrder = [...]Role{RoleServer, RoleRelay, RoleAgent, RoleSample, RoleLoad, RoleEnvoy}
+var startOrder = [...]Role{
+	RoleServer, RoleRelay, RoleAgent, RoleSample, RolePython, RoleSidecar, RoleInbound, RoleGateway, RoleLoad, RoleEnvoy,
+}
 
 // Spec describes how to start a child.
 type Spec struct {
@@ -49,6 +55,10 @@ type Spec struct {
 	// Listeners are bound before the start, and passed to the child under these names. The one named adminListener shows whether
 	// the child is ready.
 	Listeners []Listener
+	// envoyAdmin shows whether an Envoy is ready. Envoy binds its addresses itself.
+	envoyAdmin string
+	// dir is the folder in which the child runs. If it is empty, that is the supervisor's.
+	dir string
 }
 
 // Listener is a name with an address, which never changes.
@@ -147,6 +157,12 @@ func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exe
 		return nil, nil, err
 	}
 	cmd := exec.Command(cmp.Or(c.spec.Binary, binary), c.spec.Args...)
+	if cmd.Dir = c.spec.dir; cmd.Dir != "" {
+		var err error
+		if cmd.Path, err = filepath.Abs(cmd.Path); err != nil {
+			return fail(err)
+		}
+	}
 	var names []string
 	for i, l := range listeners {
 		file, err := l.File()

@@ -41,5 +41,10 @@ func (s *Site) saveCuts() error {
 			file.Places[l.Address] = status.Spec.Place
 		}
 	}
+	if s.shop != nil {
+		for _, cell := range s.shop.cells() {
+			file.Places[cell.Address] = cell.Place
+		}
+	}
 	return file.Save(s.CutFile())
 }

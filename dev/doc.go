@@ -9,6 +9,8 @@
 // service in each cell of the center, with a certificate of the cell. It also runs the members of the stores, with their own
 // certificates. The agent gives these members their permits. Stores and Unitizations are declared together with the rest.
 //
+// A drill may add the shop (ShopConfig): a service in Python behind Envoy and the sidecar's guard, with public gateways.
+//
 // Cut and Heal cut and restore the network between places. Every process follows one file in the data folder (process/cut), which
 // contains the place of each address.
 //

@@ -123,6 +123,9 @@ func (s *Site) layout() error {
 			}
 		}
 	}
+	if s.cfg.Shop != nil {
+		return s.layShop()
+	}
 	return nil
 }
 

@@ -56,6 +56,7 @@ type registryPort struct {
 type registryCheck struct {
 	Type      string `json:"type"`
 	Port      string `json:"port"`
+	Path      string `json:"path,omitempty"`
 	Interval  string `json:"interval"`
 	Timeout   string `json:"timeout"`
 	Healthy   int    `json:"healthy"`
@@ -100,6 +101,27 @@ func newRegistry(path string, services []Service) *Registry {
 		})
 	}
 	return r
+}
+
+// addHTTP adds an instance of a service with one port for HTTP. If an earlier run wrote the file, it stays as it is.
+func (r *Registry) addHTTP(service, healthPath string, in registryInstance) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.services == nil {
+		return nil
+	}
+	if s, err := r.service(service); err == nil {
+		s.Instances = append(s.Instances, in)
+	} else {
+		r.services = append(r.services, registryService{
+			Name: service, Ports: []registryPort{{Name: shopPort, Port: 80, Protocol: "HTTP"}}, Instances: []registryInstance{in},
+			Check: registryCheck{
+				Type: "http", Port: shopPort, Path: healthPath, Interval: checkInterval, Timeout: checkTimeout, Healthy: 1, Unhealthy: 2,
+			},
+		})
+	}
+	_, err := r.write()
+	return err
 }
 
 // Put adds an instance or changes its state. It returns the time just before the new file replaced the old one.

@@ -27,7 +27,7 @@ type Config struct {
 	Estate string
 	// Data is the data folder. It is created if it does not exist.
 	Data string
-	// Binary is an executable with the subcommands server, relay, agent, sample and load. If it is empty, this executable is used.
+	// Binary is an executable with the subcommands server, relay, agent, sidecar, sample and load. If it is empty, this executable is used.
 	Binary string
 	// Out receives progress messages and instructions for the user.
 	Out io.Writer
@@ -48,6 +48,8 @@ type Config struct {
 	// Envoy is an executable of Envoy. If it is set, an Envoy runs in the first Full center, with a client that makes all its calls
 	// through it.
 	Envoy string
+	// Shop is nil if the estate has no service in Python behind gateways.
+	Shop *ShopConfig
 	// SkipDeclare skips the declaration of centers and clusters, for processes without an API.
 	SkipDeclare bool
 }
@@ -87,6 +89,9 @@ type Site struct {
 	// empty if there is no Envoy.
 	egress, egressClient string
 	declared             bool
+	// shop and links are nil without Config.Shop.
+	shop  *Shop
+	links *links
 }
 
 // center is the state that a Site keeps for each center.
@@ -157,7 +162,15 @@ func (s *Site) prepare() error {
 		s.supervisor.Close()
 		return err
 	}
-	return errors.Join(s.Heal(), s.ports.save(), writeKubeconfig(s.Kubeconfig(), s.apis, s.operator))
+	err = errors.Join(s.Heal(), s.ports.save(), writeKubeconfig(s.Kubeconfig(), s.apis, s.operator))
+	if err == nil && s.shop != nil {
+		err = s.openLinks()
+	}
+	if err != nil {
+		s.links.close()
+		s.supervisor.Close()
+	}
+	return err
 }
 
 // claim checks that a data folder is used only with the estate for which it was created, because its logs contain the voters and
@@ -195,6 +208,7 @@ func (s *Site) path(parts ...string) string {
 func (s *Site) Close() {
 	s.closing.Do(func() {
 		s.supervisor.Close()
+		s.links.close()
 		s.dir.Close()
 	})
 }

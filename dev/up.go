@@ -30,12 +30,14 @@ var tiers = [...]tier{
 	{what: "servers", roles: []Role{RoleServer}},
 	{what: "relays and agents", roles: []Role{RoleRelay, RoleAgent}},
 	{what: "workloads", roles: []Role{RoleSample}},
+	{what: "Python, sidecars", roles: []Role{RolePython, RoleSidecar}},
+	{what: "Envoys, gateways", roles: []Role{RoleInbound, RoleGateway}},
 	{what: "clients", roles: []Role{RoleLoad}},
 	{what: "Envoy and its client", roles: []Role{RoleEnvoy}, optional: true},
 }
 
-// Up starts all processes that don't run, in order, and returns when everything but Envoy is ready. The first call also declares the centers,
-// the clusters and the other objects of the estate.
+// Up starts all processes that don't run, in order, and returns when everything but RoleEnvoy is ready. The first call also declares the
+// centers, the clusters and the other objects of the estate.
 func (s *Site) Up(ctx context.Context) error {
 	for _, t := range tiers {
 		starting := s.supervisor.NotRunning(t.roles...)
@@ -56,6 +58,12 @@ func (s *Site) Up(ctx context.Context) error {
 				return fmt.Errorf("declare centers and clusters: %w", err)
 			}
 			s.declared = true
+		}
+		if t.roles[0] == RoleSample && s.shop != nil && !s.shop.declared {
+			if err := s.declareShop(ctx); err != nil {
+				return fmt.Errorf("declare the service behind gateways: %w", err)
+			}
+			s.shop.declared = true
 		}
 		if len(starting) > 0 {
 			fmt.Fprintf(s.cfg.Out, "  %2d %-18s ready after %.1f s\n", len(starting), t.what, time.Since(begun).Seconds())
@@ -81,10 +89,14 @@ func (s *Site) WaitReady(ctx context.Context, within time.Duration, names ...str
 
 func (s *Site) waitReady(ctx context.Context, within time.Duration, name string) error {
 	gone := s.supervisor.gone(name)
+	page := "http://" + s.Admin(name) + "/readyz"
+	if status, _ := s.supervisor.Status(name); status.Spec.envoyAdmin != "" {
+		page = "http://" + status.Spec.envoyAdmin + "/ready"
+	}
 	ticker := time.NewTicker(readyPoll)
 	defer ticker.Stop()
 	for {
-		reason := Probe(ctx, s.Admin(name))
+		reason := probe(ctx, page)
 		if reason == nil {
 			return nil
 		}
@@ -102,11 +114,11 @@ func (s *Site) waitReady(ctx context.Context, within time.Duration, name string)
 	}
 }
 
-// Probe reads from an admin page whether its process is ready. If it isn't, the error contains the reason.
-func Probe(ctx context.Context, admin string) error {
+// probe reads from a page whether its process is ready. If it isn't, the error contains the reason.
+func probe(ctx context.Context, page string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+admin+"/readyz", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, page, nil)
 	if err != nil {
 		return err
 	}
