@@ -21,6 +21,9 @@
 //     the closed connection, counts as an error with a cause of its own. Requests of a killed client have no result, and are
 //     counted separately.
 //   - Reach: every change of an endpoint arrives at every data plane that runs the whole time.
+//   - Shop: the writes of browsers are in the journal of a service without a store. Each acknowledged write is there once, under
+//     the shard of its key, and no refused write is there. Each write is by the cell that owned the shard. After a write of the next
+//     owner, there is none of an earlier one.
 //   - Speed: the bounds for an endpoint's change and for a new leader. The death of a leader is judged only while a majority of
 //     the servers runs, since otherwise there can be no leader. Speed depends on the machine, so it is judged separately from the
 //     promises.

@@ -58,7 +58,7 @@ func TestEveryRuleHasAPlantedViolation(t *testing.T) {
 		for _, p := range plants {
 			found = found || p.rule == rule
 		}
-		for _, p := range unitPlants {
+		for _, p := range slices.Concat(unitPlants, shopPlants) {
 			found = found || p.rule == rule
 		}
 		if !found {

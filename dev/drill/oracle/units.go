@@ -19,6 +19,8 @@ type UnitHistory struct {
 	Orders []Order
 	// Switchovers contains the switchovers of the drill.
 	Switchovers []Switchover
+	// Shop is nil if the drill ran without gateways.
+	Shop *ShopHistory
 }
 
 // OwnershipMap is one version of the map of a Unitization.
@@ -101,6 +103,8 @@ type Switchover struct {
 	// Approved is when the approval was sent, Opened when the API showed that the new owners were open, and Done when the
 	// switchover ended. Zero means never.
 	Approved, Opened, Done Time
+	// Drained is when the API showed that the switchover no longer waited for writes of the old cells.
+	Drained Time
 	// Freeze and Open are the epochs between which no cell took writes.
 	Freeze, Open uint64
 	// Moved contains the ranges that the switchover moved.

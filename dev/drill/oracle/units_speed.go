@@ -17,6 +17,9 @@ func outages(u UnitHistory) []Outage {
 	var all []Outage
 	for _, s := range u.Switchovers {
 		for _, moved := range s.Moved {
+			if u.Shop != nil && moved.Unitization == u.Shop.Unitization {
+				continue // see Handovers
+			}
 			for shard := moved.From; shard <= moved.To; shard++ {
 				o := Outage{Switchover: s.Name, Unitization: moved.Unitization, Shard: shard, Closed: closedFor(u, s, moved, shard)}
 				o.Gap, o.Recovery = gap(byShard[[2]string{moved.Unitization, fmt.Sprint(shard)}], s)

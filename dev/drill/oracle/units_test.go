@@ -57,6 +57,7 @@ func units() *oracle.UnitHistory {
 	for _, member := range []string{"a", "b", "c"} {
 		u.Logs = append(u.Logs, oracle.StoreLog{Store: "s", Member: member, Entries: slices.Clone(log)})
 	}
+	addShop(u)
 	return u
 }
 
@@ -104,12 +105,14 @@ func TestCleanUnits(t *testing.T) {
 	}
 }
 
-// Each plant breaks one rule about units.
-var unitPlants = []struct {
+type unitPlant struct {
 	name, rule string
 	plant      func(u *oracle.UnitHistory)
 	says       string
-}{
+}
+
+// Each plant breaks one rule about units.
+var unitPlants = []unitPlant{
 	{"an acknowledged write is not stored", oracle.RuleWritten, func(u *oracle.UnitHistory) {
 		u.Logs[2].Entries = u.Logs[2].Entries[1:]
 	}, "its owner does not have it"},
@@ -166,7 +169,7 @@ var unitPlants = []struct {
 }
 
 func TestEachPlantedViolationOfUnitsIsFound(t *testing.T) {
-	for _, c := range unitPlants {
+	for _, c := range slices.Concat(unitPlants, shopPlants) {
 		t.Run(c.name, func(t *testing.T) {
 			u := units()
 			c.plant(u)

@@ -21,20 +21,22 @@ const (
 	RuleWrite   = "leader killed to acknowledged write"
 	RuleRegion  = "region with the leader killed to acknowledged write"
 
-	RuleWritten   = "every acknowledged write is at its owner, once"
-	RuleOneWriter = "never two writers"
-	RuleGuards    = "no guard lets a write through outside its permit"
-	RulePlanned   = "write-unavailable in a planned switchover"
-	RuleDisaster  = "disaster approved to writes taken again"
-	RuleSteps     = "every step did what it is for"
-	RuleSeen      = "enough was seen to judge"
+	RuleWritten       = "every acknowledged write is at its owner, once"
+	RuleOneWriter     = "never two writers"
+	RuleGuards        = "no guard lets a write through outside its permit"
+	RuleShopWritten   = "through gateways: every write at its owner, once"
+	RuleShopOneWriter = "behind Envoy and a sidecar: never two writers"
+	RulePlanned       = "write-unavailable in a planned switchover"
+	RuleDisaster      = "disaster approved to writes taken again"
+	RuleSteps         = "every step did what it is for"
+	RuleSeen          = "enough was seen to judge"
 )
 
 // Rules returns all rules, in the order of the report. Those from RulePlanned on are about speed.
 func Rules() []string {
 	return []string{
-		RuleWritten, RuleOneWriter, RuleGuards, RuleRemoved, RuleStarved, RuleLost, RuleUnequal, RuleErrors, RuleReach,
-		RuleSteps, RuleSeen, RulePlanned, RuleDisaster, RuleSpread, RuleWrite, RuleRegion,
+		RuleWritten, RuleOneWriter, RuleGuards, RuleShopWritten, RuleShopOneWriter, RuleRemoved, RuleStarved, RuleLost, RuleUnequal,
+		RuleErrors, RuleReach, RuleSteps, RuleSeen, RulePlanned, RuleDisaster, RuleSpread, RuleWrite, RuleRegion,
 	}
 }
 
@@ -85,6 +87,10 @@ func Judge(h History, b Bounds) Verdict {
 	speeds := []Finding{spread(h, b), write(h, RuleWrite, false, b.Write), write(h, RuleRegion, true, b.Region)}
 	if u := h.Units; u != nil {
 		v.Outages = outages(*u)
+		if u.Shop != nil {
+			shopSeen(&promises[len(promises)-1], *u.Shop)
+			promises = append([]Finding{shopWritten(*u), shopOneWriter(*u)}, promises...)
+		}
 		promises = append([]Finding{written(*u), oneWriter(*u), admitted(*u)}, promises...)
 		unitsSeen(&promises[len(promises)-1], *u)
 		speeds = append([]Finding{unavailable(*u, v.Outages, b), recovered(*u, v.Outages, b)}, speeds...)

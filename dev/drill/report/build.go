@@ -57,7 +57,7 @@ func Build(in Input) Report {
 			Requests: len(in.History.Requests), Failed: a.Failed(), InFlight: a.InFlight, Unknown: a.Unknown, Sharded: a.Sharded,
 			Spread: Distribute(oracle.Spreads(in.History.Changes)), Detection: Distribute(in.Detections),
 			Writes: Distribute(writeTimes(in.History.Writes)),
-			Units:  buildUnits(in.History.Units, in.Verdict.Outages),
+			Units:  buildUnits(in.History.Units, in.Verdict.Outages), Gateways: buildGateways(in.History.Units),
 		},
 	}
 	if n := a.OK + a.Failed(); n > 0 {

@@ -62,6 +62,8 @@ type Figures struct {
 	Writes Distribution `json:"writes"`
 	// Units is missing if the story has no units.
 	Units *Units `json:"units,omitempty"`
+	// Gateways is missing if the drill ran without them.
+	Gateways *Gateways `json:"gateways,omitempty"`
 }
 
 // Distribution summarizes durations, in milliseconds.

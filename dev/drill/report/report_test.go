@@ -44,7 +44,19 @@ func sampleInput() report.Input {
 		Switchovers: []oracle.Switchover{{
 			Name: "evacuate", Step: "region", Approved: at(6), Opened: at(6.2), Done: at(7), Freeze: 2, Open: 4,
 			Moved: []oracle.MovedRange{{Unitization: "users", From: 0, To: 1, Cells: []string{"u.a"}, ToCells: []string{"u.b"}}},
+		}, {
+			Name: "guard-dies", Step: "region", Approved: at(8), Opened: at(9), Done: at(9),
+			Moved: []oracle.MovedRange{{Unitization: "shoppers", ToCells: []string{"w.b"}}},
 		}},
+		Shop: &oracle.ShopHistory{
+			Unitization: "shoppers", Baseline: []string{"w.a"},
+			Visits: []oracle.Visit{
+				{ID: "1", Way: oracle.KeyCookie, Start: at(7), End: at(7.25), First: "g1", Gateway: "g2", Acknowledged: true},
+				{ID: "2", Way: oracle.KeyHeader, Start: at(9), End: at(9.25), Acknowledged: true, Repeated: 3},
+				{ID: "3", Refused: true, Reason: "409 FROZEN"}, {ID: "4", Reason: "no answer"}, {ID: "5", Abandoned: true},
+			},
+			Journal: []oracle.JournalEntry{{At: at(7.1), Cell: "w.a", ID: "1"}, {At: at(9.1), Cell: "w.b", ID: "2"}},
+		},
 		Doors: []oracle.Door{
 			{At: at(6.1), Cell: "u.a", Unitization: "users", From: 0, To: 1, Since: 2},
 			{At: at(6.25), Cell: "u.b", Unitization: "users", From: 0, To: 1, Since: 4, Open: true},
@@ -217,12 +229,15 @@ func TestTheTextAndTheJSONSayTheSame(t *testing.T) {
 	for _, want := range []string{
 		"3 writes of users: 1 acknowledged, 1 failed, 1 without a result; refused on the way 2 times, 1 sent on",
 		"evacuate                   region              2     1.0s            150 / 150 ms",
+		"4 writes of browsers through gateways to a service in Python; 1 more left",
+		"acknowledged: 2 (cookie: 1, header: 1); p50/p99 250.0 / 250.0 ms; 1 after a refusal, 1 at another gateway",
+		"refused: 1 (409 FROZEN: 1); without a result: 1 (no answer: 1)", "longest gap for a shard: guard-dies 2.0 s",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the text does not say %q:\n%s", want, text.String())
 		}
 	}
-	if u := back.Figures.Units; u == nil || u.Refused != 2 || u.Switchovers[0].Closed.Max != 150 {
+	if u := back.Figures.Units; u == nil || u.Refused != 2 || len(u.Switchovers) != 1 || u.Switchovers[0].Closed.Max != 150 {
 		t.Errorf("JSON: units %+v", u)
 	}
 	for _, f := range back.Verdict.Findings {

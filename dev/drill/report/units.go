@@ -68,6 +68,9 @@ func buildUnits(u *oracle.UnitHistory, outages []oracle.Outage) *Units {
 				closed, gap, recovery = known(closed, o.Closed), known(gap, o.Gap), known(recovery, o.Recovery)
 			}
 		}
+		if out.Shards == 0 && len(s.Moved) > 0 {
+			continue // it moved only the service behind gateways
+		}
 		out.Closed, out.Gap, out.Recovery = Distribute(closed), Distribute(gap), Distribute(recovery)
 		r.Switchovers = append(r.Switchovers, out)
 	}
