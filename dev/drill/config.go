@@ -45,6 +45,8 @@ type Config struct {
 	Story string
 	// Plant breaks something on purpose, to show that the verdict finds it. It is one of Plants, or empty.
 	Plant string
+	// Gateways is GatewaysAuto, GatewaysOn or GatewaysOff. Empty means GatewaysAuto.
+	Gateways string
 }
 
 // The faults that can be planted.
@@ -64,11 +66,14 @@ const (
 	// PlantAsynchronous lets stores acknowledge writes that only their primary has, so a disaster loses them. It is only for the
 	// story of units.
 	PlantAsynchronous = "asynchronous"
+	// PlantDeadline lets slow handlers of the service in Python write after their deadline, so they overlap with the next owner. It is
+	// only for the story of units, with gateways.
+	PlantDeadline = "deadline"
 )
 
 // Plants returns the names of all faults that can be planted.
 func Plants() []string {
-	return []string{PlantRemoval, PlantStarved, PlantLost, PlantUnequal, PlantSpread, PlantWrite, PlantAsynchronous}
+	return []string{PlantRemoval, PlantStarved, PlantLost, PlantUnequal, PlantSpread, PlantWrite, PlantAsynchronous, PlantDeadline}
 }
 
 // fewestCenters is the number of centers that the steps need, in which a leader and a region die.

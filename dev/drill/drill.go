@@ -25,6 +25,10 @@ type Drill struct {
 	recorder *recorder
 	tracker  *tracker
 	client   *client.Client
+	// shop and browsers are nil without gateways. leftOut then says why, unless the configuration asks for none.
+	shop     *dev.ShopConfig
+	browsers *browsers
+	leftOut  string
 
 	// The load generators' files. Only follow may use them until it has ended.
 	records *record.Follower
@@ -55,8 +59,12 @@ func New(cfg Config) (*Drill, error) {
 	if cfg.Bounds == (oracle.Bounds{}) {
 		cfg.Bounds = oracle.DefaultBounds()
 	}
+	shop, leftOut, err := cfg.shop()
+	if err != nil {
+		return nil, err
+	}
 	return &Drill{
-		cfg: cfg, screen: &screen{out: cfg.Out}, recorder: newRecorder(), tracker: newTracker(),
+		cfg: cfg, shop: shop, leftOut: leftOut, screen: &screen{out: cfg.Out}, recorder: newRecorder(), tracker: newTracker(),
 		clients: map[string]*oracle.ClientLife{}, files: map[string]string{},
 		gone: make(chan string, 100),
 	}, nil
@@ -66,7 +74,7 @@ func New(cfg Config) (*Drill, error) {
 // cases the report was written.
 func (d *Drill) Run(ctx context.Context) error {
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) // failed connections are expected
-	if err := checkMachine(d.cfg); err != nil {
+	if err := checkMachine(d.cfg, d.shop != nil); err != nil {
 		return err
 	}
 	if err := freshFolder(d.cfg.Data); err != nil {
@@ -76,7 +84,7 @@ func (d *Drill) Run(ctx context.Context) error {
 	d.site, err = dev.Open(dev.Config{
 		Estate: d.cfg.Estate, Data: estateFolder(d.cfg.Data), Binary: d.cfg.Binary, Out: d.screen, Log: d.cfg.Log,
 		Notify: d.notice, Asynchronous: d.cfg.Plant == PlantAsynchronous, Records: true, Traffic: trafficFor(idleCores()),
-		ElectionTimeout: electionTimeout,
+		ElectionTimeout: electionTimeout, Shop: d.shop,
 	})
 	if err != nil {
 		return err
@@ -92,6 +100,14 @@ func (d *Drill) Run(ctx context.Context) error {
 		return err
 	}
 	defer d.client.Close()
+	if d.shop != nil {
+		if d.browsers, err = newBrowsers(d.site.Shop()); err != nil {
+			return err
+		}
+	}
+	if d.leftOut != "" {
+		fmt.Fprintln(d.screen, d.leftOut)
+	}
 	fmt.Fprintf(d.screen, "starting %d processes, data in %s\n", len(d.site.Supervisor().Names()), d.cfg.Data)
 	if err := d.up(ctx); err != nil {
 		d.site.Down()
@@ -175,6 +191,9 @@ func (d *Drill) hold(ctx context.Context) error {
 	}
 	if d.cfg.Story == StoryUnits {
 		watch("ownership maps", d.watchMaps)
+	}
+	if d.browsers != nil {
+		written.Go(func() { d.browsers.run(writing) })
 	}
 	table := d.startTable(watching)
 	err := d.steps(ctx, func() { stopWriting(); written.Wait() })

@@ -52,7 +52,7 @@ func (d *Drill) unitHistory(requests []record.Request) (*oracle.UnitHistory, err
 			Acknowledged: r.OK(), Unknown: r.Unknown(), Reason: r.Reason, Refused: r.Refused, Readdressed: r.Readdressed,
 		})
 	}
-	return u, errors.Join(d.readGuards(u), d.readStores(u))
+	return u, errors.Join(d.readGuards(u), d.readStores(u), d.readShop(u))
 }
 
 // readGuards reads the guards' journals.

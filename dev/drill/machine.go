@@ -20,6 +20,7 @@ import (
 // The resources that a center needs on one machine.
 const (
 	megabytesPerCenter = 300
+	megabytesForShop   = 300
 	filesNeeded        = 1024
 	diskNeeded         = 500 // megabytes
 )
@@ -31,12 +32,15 @@ const marker = "PENTAD-DRILL"
 func estateFolder(data string) string { return filepath.Join(data, "estate") }
 
 // checkMachine refuses to start a drill for which the machine has too few resources.
-func checkMachine(cfg Config) error {
+func checkMachine(cfg Config, shop bool) error {
 	estate, err := dev.ReadEstate(cfg.Estate)
 	if err != nil {
 		return err
 	}
 	need := megabytesPerCenter * len(estate.Places())
+	if shop {
+		need += megabytesForShop
+	}
 	if have := memory("MemAvailable"); have > 0 && have < need {
 		return fmt.Errorf(
 			"memory: %d MB are available, but a drill with %d centers needs about %d MB",

@@ -12,6 +12,7 @@ import (
 
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
+	"pentad.dev/pentad/process/suite"
 )
 
 // TestEachPlantedFaultIsFound runs a complete drill for each planted fault, about ten minutes in all. It needs the real processes,
@@ -27,10 +28,15 @@ func TestEachPlantedFaultIsFound(t *testing.T) {
 		PlantRemoval: oracle.RuleRemoved, PlantStarved: oracle.RuleStarved, PlantLost: oracle.RuleLost,
 		PlantUnequal: oracle.RuleUnequal,
 		PlantSpread:  oracle.RuleSpread, PlantWrite: oracle.RuleWrite,
-		PlantAsynchronous: oracle.RuleWritten,
+		PlantAsynchronous: oracle.RuleWritten, PlantDeadline: oracle.RuleShopOneWriter,
 	}
 	for _, plant := range Plants() {
 		t.Run(plant, func(t *testing.T) {
+			if plant == PlantDeadline {
+				_, envoyErr := findEnvoy()
+				_, pythonErr := findPython()
+				suite.Need(t, envoyErr, pythonErr)
+			}
 			data := filepath.Join(t.TempDir(), "drill")
 			d, err := New(Config{
 				Data: data, Binary: binary, Out: io.Discard, Log: slog.New(slog.DiscardHandler), Plant: plant, Strict: true,

@@ -61,6 +61,11 @@ func (d *Drill) staleClients(ctx context.Context) error {
 	}
 	d.recorder.expect("cells that do not own a shard refuse its writes", sent > 0 && refused == sent,
 		fmt.Sprintf("%d of %d refused, %d with the right cell%s", refused, sent, named, detail))
+	if shop := d.site.Shop(); shop != nil && shop.Home.Region == d.victim() {
+		if err := d.expectRefused(ctx, shop.Home, "the old cell of the service in Python refuses writes", guard.WrongCell); err != nil {
+			return err
+		}
+	}
 	return d.staleStores(ctx)
 }
 

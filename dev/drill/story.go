@@ -22,14 +22,15 @@ func Stories() []string { return []string{StoryUnits, StoryDiscovery} }
 
 // story sets and checks the story of the configuration.
 func (c *Config) story() error {
+	ofUnits := c.Plant == PlantAsynchronous || c.Plant == PlantDeadline
 	switch {
 	case c.Story != "":
-	case c.Plant != "" && c.Plant != PlantAsynchronous:
+	case c.Plant != "" && !ofUnits:
 		c.Story = StoryDiscovery
 	default:
 		c.Story = Stories()[0]
 	}
-	if c.Plant == PlantAsynchronous && c.Story != StoryUnits {
+	if ofUnits && c.Story != StoryUnits {
 		return process.Usagef("plant: %q needs story %s", c.Plant, StoryUnits)
 	}
 	if !slices.Contains(Stories(), c.Story) {

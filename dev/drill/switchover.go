@@ -26,6 +26,11 @@ const (
 
 // switchOver creates a switchover, approves its plan, and waits until it has ended.
 func (d *Drill) switchOver(ctx context.Context, name string, spec v1alpha1.SwitchoverSpec) error {
+	return d.switchOverAfter(ctx, name, spec, func() {})
+}
+
+// switchOverAfter does the same, and calls fault just before the approval.
+func (d *Drill) switchOverAfter(ctx context.Context, name string, spec v1alpha1.SwitchoverSpec, fault func()) error {
 	run := oracle.Switchover{Name: name, Step: d.recorder.step(), Disaster: spec.Mode == v1alpha1.SwitchoverDisaster}
 	defer func() { d.recorder.switchedOver(run) }()
 	var made *v1alpha1.Switchover
@@ -43,6 +48,7 @@ func (d *Drill) switchOver(ctx context.Context, name string, spec v1alpha1.Switc
 	}
 	run.Moved = movedRanges(made)
 	d.recorder.note(fmt.Sprintf("%s: %s", name, planInWords(made)))
+	fault()
 	run.Approved = record.Now()
 	d.recorder.mark(report.MarkPolicy, "", name+" approved")
 	err = d.persist(ctx, plannedIn, func(ctx context.Context) error {
@@ -77,6 +83,10 @@ func (d *Drill) waitSwitchover(ctx context.Context, name string, run *oracle.Swi
 		}
 		if run.Freeze == 0 {
 			run.Freeze = number(s.Status.FreezeEpoch)
+		}
+		waiting := []v1alpha1.SwitchoverPhase{v1alpha1.PhasePlanned, v1alpha1.PhaseApproved, v1alpha1.PhaseFrozen}
+		if run.Drained == 0 && !slices.Contains(waiting, s.Status.Phase) {
+			run.Drained = record.Now()
 		}
 		switch s.Status.Phase {
 		case v1alpha1.PhaseOpened, v1alpha1.PhaseDone:

@@ -20,7 +20,7 @@ import (
 // unitSteps returns the steps of the story about units.
 func (d *Drill) unitSteps(stopWriting func()) []step {
 	victim := d.victim()
-	return []step{
+	steps := []step{
 		{"steady", "users get answers from their unit, and all other calls from their own center", d.steadyUnits},
 		{"churn", "instances are added, drained and killed", d.churnShortly},
 		{"evacuate", "planned: region " + victim + " is left by a Switchover", d.evacuate},
@@ -30,11 +30,14 @@ func (d *Drill) unitSteps(stopWriting func()) []step {
 		{"restart", "region " + victim + " is back, with its old primaries and clients, and takes its units back", d.regionBack},
 		{"cut", "the network of region " + victim + " is cut while its processes run; then a Disaster switchover", d.cutRegion},
 		{"heal", "the cut heals", d.heal},
-		{
-			"all back", "everything is at the baseline, all holders are compared",
-			func(ctx context.Context) error { return d.allBackAtBaseline(ctx, stopWriting) },
-		},
 	}
+	if d.shop != nil {
+		steps = append(steps, step{"guards", "the service in Python moves while handlers outlive their callers, and its guard hangs or dies", d.failGuards})
+	}
+	return append(steps, step{
+		"all back", "everything is at the baseline, all holders are compared",
+		func(ctx context.Context) error { return d.allBackAtBaseline(ctx, stopWriting) },
+	})
 }
 
 // steadyUnits changes nothing and observes.
@@ -82,7 +85,7 @@ func (d *Drill) expectWritten(ctx context.Context, within time.Duration, what st
 		detail += fmt.Sprintf(", %d failed: %s", n, strings.TrimSpace(reason))
 	}
 	d.recorder.expect(what, len(seen) >= shards, detail)
-	return nil
+	return d.expectBrowsed(ctx, from)
 }
 
 // writtenIn limits the wait for a write to each shard.
@@ -207,6 +210,9 @@ func (d *Drill) cutRegion(ctx context.Context) error {
 	d.networkCut = true
 	d.recorder.mark(report.MarkPolicy, "", "the network of "+region+" is cut")
 	begun := record.Now()
+	if d.browsers != nil { // the region's own gateway goes on reaching the old cell, whose guard admits a slow handler at the last moment
+		defer d.browsers.abandon(ctx, "cut")()
+	}
 	if err := d.leave(ctx, "cut-"+region, v1alpha1.SwitchoverDisaster, region); err != nil {
 		return err
 	}
