@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os/exec"
 
 	"github.com/spf13/cobra"
 
@@ -37,7 +36,7 @@ and --estate reads another one from a YAML file.`,
 			}
 			config.Log, config.Out = log, cmd.OutOrStdout()
 			if !cmd.Flags().Changed("envoy") {
-				config.Envoy, _ = exec.LookPath("envoy") // an error means that it isn't installed
+				config.Envoy = dev.FindEnvoy()
 			}
 			d, err := dev.New(config)
 			if err != nil {
@@ -48,7 +47,7 @@ and --estate reads another one from a YAML file.`,
 	}
 	cmd.Flags().StringVar(&config.Estate, "estate", "", "the `file` that describes the estate (default: the built-in estate)")
 	cmd.Flags().StringVar(&config.Data, "data", defaultData, "the data `folder`")
-	cmd.Flags().StringVar(&config.Envoy, "envoy", "", "the `file` of Envoy's executable (default: the installed one, if there is one)")
+	cmd.Flags().StringVar(&config.Envoy, "envoy", "", "the `file` of Envoy's executable (default: $PENTAD_ENVOY, or the installed one, if there is one)")
 	cmd.Flags().StringVar(&level, "log-level", "warn", "the log level of this process: debug, info, warn or error")
 	cmd.Flags().Bool("print-estate", false, "print the built-in estate and exit")
 	return cmd

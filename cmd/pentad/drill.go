@@ -23,6 +23,9 @@ five servers, all processes of a region. Then start them again. A table shows th
 terminal, as JSON, and as an HTML page in the data folder) says for each step how long it took, and whether Pentad's guarantees
 held.
 
+If Envoy ($PENTAD_ENVOY, or the installed one) and python3 are there, the story of units also has browsers, which write through gateways
+to a guarded service in Python.
+
 Exit status: 0 the verdict is yes, 1 the verdict is no or the drill failed to run, 2 a wrong flag, file or folder. Ctrl-C stops
 the drill, and still writes a report of what happened until then.`,
 		Args: exactArgs(),
@@ -47,6 +50,8 @@ the drill, and still writes a report of what happened until then.`,
 	flags.BoolVar(&config.Strict, "strict", false, "the verdict is also no if a step takes longer than its limit")
 	flags.StringVar(&config.Story, "story", "", "the story of the drill: "+strings.Join(drill.Stories(), ", ")+" (default: the first)")
 	flags.StringVar(&config.Plant, "plant", "", "plant a fault, to check that the verdict finds it: "+strings.Join(drill.Plants(), ", "))
+	flags.StringVar(&config.Gateways, "gateways", drill.GatewaysAuto,
+		"gateways and a service in Python: on, off, or auto (on if Envoy and python3 are installed)")
 	flags.StringVar(&level, "log-level", "error", "the log level of this process: debug, info, warn or error")
 	return cmd
 }
