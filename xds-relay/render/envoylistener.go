@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
 // The first parts of the names of an Envoy's Listeners. The name alone determines the content:
@@ -24,6 +25,8 @@ import (
 //	http/127.0.0.1:15001                 HTTP/1.1, HTTP/2 and gRPC, to the service that the host or :authority names
 //	tcp/127.0.0.1:15432/ledger:postgres  all connections to one port of a service
 //	dubbo/127.0.0.1:20880/orders:dubbo   Dubbo calls to one port of a service, each by its routes
+//
+// The name of a listener for HTTP may end with telemetry.Settings, as may those of gateways.
 const listenHTTP, listenTCP, listenDubbo = "http", "tcp", "dubbo"
 
 // maxListeners limits the listeners of an Envoy. Each is a port for one more service.
@@ -70,15 +73,19 @@ func (c Class) ownListener(name string) (Resource, error) {
 
 // EgressListener renders a Listener of an Envoy from its name. Applications use no TLS to reach it, so it must be on loopback.
 func EgressListener(name string) (Resource, error) {
-	protocol, rest, _ := strings.Cut(name, "/")
+	short, reports, err := telemetry.Cut(name)
+	if err != nil {
+		return Resource{}, fmt.Errorf("listener %q: %w", name, err)
+	}
+	protocol, rest, _ := strings.Cut(short, "/")
 	address, target, _ := strings.Cut(rest, "/")
 	at, err := netip.ParseAddrPort(address)
 	switch {
 	case err != nil || at.Port() == 0 || !at.Addr().IsLoopback() || at.Addr().Zone() != "":
 		return Resource{}, fmt.Errorf("listener %q: address %q: must be a loopback address with a port, as in 127.0.0.1:15001", name, address)
 	case protocol == listenHTTP && target == "":
-		return httpListener(name, at)
-	case protocol == listenTCP || protocol == listenDubbo:
+		return httpListener(name, short, at, reports)
+	case (protocol == listenTCP || protocol == listenDubbo) && short == name:
 		service, port, _ := strings.Cut(target, ":")
 		errs := append(model.ValidateServiceName(field.NewPath("service"), service), model.ValidatePortName(field.NewPath("port"), port)...)
 		if len(errs) > 0 {
@@ -93,13 +100,13 @@ func EgressListener(name string) (Resource, error) {
 }
 
 // httpListener leads each request to the routes of the service that it names.
-func httpListener(name string, at netip.AddrPort) (Resource, error) {
+func httpListener(name, statPrefix string, at netip.AddrPort, reports telemetry.Settings) (Resource, error) {
 	filters, err := proxyFilters(&routerv3.Router{})
 	if err != nil {
 		return Resource{}, err
 	}
-	return egress(name, at, "envoy.filters.network.http_connection_manager", &hcmv3.HttpConnectionManager{
-		StatPrefix:     name,
+	manager, err := reporting(reports, telemetry.Egress, &hcmv3.HttpConnectionManager{
+		StatPrefix:     statPrefix,
 		CodecType:      hcmv3.HttpConnectionManager_AUTO,
 		HttpFilters:    filters,
 		RouteSpecifier: scopedBy(":authority"),
@@ -109,6 +116,10 @@ func httpListener(name string, at netip.AddrPort) (Resource, error) {
 		ServerHeaderTransformation: hcmv3.HttpConnectionManager_PASS_THROUGH,
 		LocalReplyConfig:           unknownHost(),
 	})
+	if err != nil {
+		return Resource{}, err
+	}
+	return egress(name, at, "envoy.filters.network.http_connection_manager", manager)
 }
 
 // scopedBy chooses the RouteConfiguration by the value of a header.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -22,10 +23,11 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
 // Names in a gateway's Listener to which its routes and its bootstrap refer.
@@ -77,13 +79,14 @@ func parseEntrance(name string) (e entrance, err error) {
 // gatewayListener renders the Listener of a gateway from its name. Its limits follow "Configuring Envoy as an edge proxy" in Envoy's
 // documentation.
 func gatewayListener(name string) (Resource, error) {
-	e, err := parseEntrance(name)
-	if err != nil {
+	short, reports, cutErr := telemetry.Cut(name)
+	e, err := parseEntrance(short)
+	if err := cmp.Or(cutErr, err); err != nil {
 		return Resource{}, fmt.Errorf("listener %q: %w", name, err)
 	}
 	filters, filtersErr := e.filters()
 	unforge, unforgeErr := pack(withoutOurHeaders())
-	manager, managerErr := pack(&hcmv3.HttpConnectionManager{
+	manager, managerErr := reporting(reports, telemetry.Gateway, &hcmv3.HttpConnectionManager{
 		StatPrefix:     "gateway",
 		HttpFilters:    filters,
 		RouteSpecifier: scopedBy(headerService),
@@ -123,9 +126,13 @@ func gatewayListener(name string) (Resource, error) {
 }
 
 // openListener renders a Listener for other machines. It adds the HttpConnectionManager to the chain.
-func openListener(name string, at netip.AddrPort, manager *anypb.Any, chain *listenerv3.FilterChain) (Resource, error) {
+func openListener(name string, at netip.AddrPort, manager *hcmv3.HttpConnectionManager, chain *listenerv3.FilterChain) (Resource, error) {
+	packed, err := pack(manager)
+	if err != nil {
+		return Resource{}, err
+	}
 	chain.Filters = []*listenerv3.Filter{
-		{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: manager}},
+		{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: packed}},
 	}
 	return encode(TypeListener, name, &listenerv3.Listener{
 		Name: name,
@@ -144,6 +151,9 @@ func withoutOurHeaders() *earlyv3.HeaderMutation {
 		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
 			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
 		}}},
+		// Every proxy and application behind the gateway would follow the caller's decision to sample a trace.
+		{Action: &mutationv3.HeaderMutation_Remove{Remove: "traceparent"}},
+		{Action: &mutationv3.HeaderMutation_Remove{Remove: "tracestate"}},
 		addHeader(headerService, frontName, overwrite),
 	}}
 }

@@ -16,6 +16,8 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
 // crossing is what the name of a network gateway's Listener says: gateway/CLUSTER/ADDRESS:PORT/RANGE,RANGE.
@@ -23,16 +25,21 @@ type crossing struct {
 	cluster string
 	at      netip.AddrPort
 	// from has the addresses of those who may connect. It is never empty, which Envoy would read as everybody.
-	from []netip.Prefix
+	from    []netip.Prefix
+	reports telemetry.Settings
 }
 
 func parseCrossing(name string) (c crossing, err error) {
 	wrong := fmt.Errorf("listener %q: must be gateway/CLUSTER/ADDRESS:PORT/RANGES, as pentad bootstrap network-gateway writes it", name)
-	parts := strings.SplitN(name, "/", 4)
+	short, reports, err := telemetry.Cut(name)
+	if err != nil {
+		return c, fmt.Errorf("listener %q: %w", name, err)
+	}
+	parts := strings.SplitN(short, "/", 4)
 	if len(parts) != 4 || parts[0] != "gateway" {
 		return c, wrong
 	}
-	c.cluster = parts[1]
+	c.cluster, c.reports = parts[1], reports
 	if c.at, err = netip.ParseAddrPort(parts[2]); err != nil || c.at.Port() == 0 || c.at.Addr().Zone() != "" {
 		return c, wrong
 	}
@@ -71,7 +78,7 @@ func networkListener(name string) (Resource, error) {
 	unknown := unknownHost()
 	unknown.Mappers[0].Body = inline("pentad: gateway of cluster " + c.cluster +
 		": the cluster has no spec.gateways, or doesn't export this service and port as HTTP or gRPC\n")
-	manager, managerErr := pack(&hcmv3.HttpConnectionManager{
+	manager, managerErr := reporting(c.reports, telemetry.NetworkGateway, &hcmv3.HttpConnectionManager{
 		StatPrefix:     "network_gateway",
 		HttpFilters:    filters,
 		RouteSpecifier: scopedBy(headerService),
