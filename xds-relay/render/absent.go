@@ -43,7 +43,7 @@ func Absent(typeURL, name string, v View) (Resource, bool) {
 			r, err = encode(TypeRoute, name, routes)
 		}
 	case TypeCluster:
-		r, err = v.cluster(name, &catalog.Service{}, nil, poolState{})
+		r, err = v.cluster(name, &catalog.Service{}, nil, "", poolState{})
 	case TypeEndpoint:
 		r, err = encode(TypeEndpoint, name, &endpointv3.ClusterLoadAssignment{ClusterName: name})
 	default:

@@ -23,6 +23,7 @@ func envoyRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port)
 	if host.RetryPolicy, err = retries(); err != nil {
 		return err
 	}
+	labelRoutes(host, s, p)
 	var out []*routev3.Route
 	for i, r := range host.GetRoutes() {
 		if action := r.GetRoute(); action != nil {
@@ -40,11 +41,11 @@ func envoyRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port)
 		case !refuses(r):
 			out = append(out, r)
 		case i < len(host.GetRoutes())-1 || s.Units.Refused != "" || s.Units.Shards == 1:
-			out = append(out, onlyGRPC(r), refuseHTTP(r, frozen))
+			out = append(out, refuseGRPC(r, frozen), refuseHTTP(r, frozen))
 		default:
-			known := refuseHTTP(r, frozen)
+			known := proto.CloneOf(r)
 			known.Match.Headers = append(known.Match.Headers, within(HeaderShard, 0, s.Units.Shards))
-			out = append(out, onlyGRPC(r), known, refuseHTTP(r, noShard))
+			out = append(out, refuseGRPC(known, frozen), refuseHTTP(known, frozen), refuseGRPC(r, noShard), refuseHTTP(r, noShard))
 		}
 	}
 	host.Routes = out
@@ -77,7 +78,7 @@ func refuseHTTP(r *routev3.Route, with httpRefusal) *routev3.Route {
 		"error": map[string]any{"status": "FAILED_PRECONDITION", "reason": with.reason, "message": "pentad: " + with.message},
 	})
 	return &routev3.Route{
-		Match: proto.CloneOf(r.GetMatch()),
+		Match: proto.CloneOf(r.GetMatch()), Metadata: r.GetMetadata(),
 		Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{
 			Status: with.status,
 			Body:   &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: string(body) + "\n"}},

@@ -136,6 +136,7 @@ function envoy_on_request(handle)
       headers:replace("x-pentad-shard", tostring(shard_of(key, unitization)))
     elseif (headers:get("content-type") or ""):sub(1, 16) ~= "application/grpc" then
       -- A gRPC call goes on without a shard, and the service's last route refuses it with a status of gRPC.
+      handle:streamInfo():dynamicMetadata():set("pentad.dev", "service", service) -- for metrics and logs
       return handle:respond({[":status"] = "400", ["content-type"] = "application/json", ["x-pentad-reason"] = "BAD_SHARD"},
         '{"error":{"message":"pentad: ' .. wrong .. '","reason":"BAD_SHARD","status":"FAILED_PRECONDITION"}}\n')
     end

@@ -63,7 +63,7 @@ func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 	b := builder{}
 	for _, p := range s.Ports {
 		if v.hasUnits(s) {
-			b.add(v.cluster(portName(s.Name, p), s, p, poolState{}))
+			b.add(v.cluster(portName(s.Name, p), s, p, "", poolState{}))
 			cellClusters(s, p, all, v, &b)
 		} else {
 			poolClusters(s, destination{s.Name, p, ""}, all, v, &b)
@@ -76,7 +76,7 @@ func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 func poolClusters(s *catalog.Service, to destination, all pools, v View, b *builder) {
 	for _, p := range append([]pool{{}}, all.all...) {
 		name := p.cluster(to)
-		b.add(v.cluster(name, s, to.port, all.states[name]))
+		b.add(v.cluster(name, s, to.port, to.cell, all.states[name]))
 	}
 }
 
@@ -275,11 +275,12 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 	return connectTimeout
 }
 
-// cluster renders the cluster of a pool.
-func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, state poolState) (Resource, error) {
+// cluster renders the cluster of a pool. cell is empty if the pool is in none.
+func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, cell string, state poolState) (Resource, error) {
 	c := edsCluster(name, connectTimeoutOf(s))
 	c.LbPolicy = v.balancing(s)
 	if v.Class.isEnvoy() {
+		c.Metadata = cellLabels(s, cell)
 		if err := proxied(c, p); err != nil {
 			return Resource{}, err
 		}

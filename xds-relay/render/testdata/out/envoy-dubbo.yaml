@@ -70,6 +70,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:rpc/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -237,6 +243,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: rpc
+          service: orders
     name: orders:rpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -336,6 +347,17 @@ resources:
           range_match:
             end: "25"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:rpc/rz01.hz-a
         timeout: 0s
@@ -357,6 +379,12 @@ resources:
           range_match:
             end: "25"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
       response_headers_to_add:
       - append_action: OVERWRITE_IF_EXISTS_OR_ADD
         header:
@@ -378,7 +406,16 @@ resources:
         timeout: 0s
     - match:
         grpc: {}
+        headers:
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
         prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:rpc
         timeout: 0s
@@ -409,6 +446,24 @@ resources:
         header:
           key: content-type
           value: application/json
+    - match:
+        grpc: {}
+        prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: BAD_SHARD
+      route:
+        cluster: orders:rpc
+        timeout: 0s
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
     - direct_response:
         body:
           inline_string: |

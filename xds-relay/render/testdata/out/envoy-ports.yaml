@@ -268,6 +268,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders.shop
     name: orders.shop:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -296,6 +301,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: http
+          service: orders.shop
     name: orders.shop:http
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -334,6 +344,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: db
+          service: orders.shop
     name: orders.shop:db
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -372,6 +387,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: any
+          service: orders.shop
     name: orders.shop:any
     retry_policy:
       host_selection_retry_max_attempts: "5"

@@ -139,6 +139,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:grpc/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -179,6 +185,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-b
+        center: hz-b
+        unit: rz01
   name: orders:grpc/rz01.hz-b
   outlier_detection:
     base_ejection_time: 5s
@@ -219,6 +231,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.sh-a
+        center: sh-a
+        unit: rz01
   name: orders:grpc/rz01.sh-a
   outlier_detection:
     base_ejection_time: 5s
@@ -259,6 +277,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz03.sh-a
+        center: sh-a
+        unit: rz03
   name: orders:grpc/rz03.sh-a
   outlier_detection:
     base_ejection_time: 5s
@@ -299,6 +323,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz03.sh-b
+        center: sh-b
+        unit: rz03
   name: orders:grpc/rz03.sh-b
   outlier_detection:
     base_ejection_time: 5s
@@ -339,6 +369,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz03.sz-a
+        center: sz-a
+        unit: rz03
   name: orders:grpc/rz03.sz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -374,6 +410,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders
     name: orders:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -546,6 +587,17 @@ resources:
           range_match:
             end: "25"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc/rz01.hz-a
         timeout: 0s
@@ -567,6 +619,12 @@ resources:
           range_match:
             end: "25"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
       response_headers_to_add:
       - append_action: OVERWRITE_IF_EXISTS_OR_ADD
         header:
@@ -598,7 +656,16 @@ resources:
         timeout: 0s
     - match:
         grpc: {}
+        headers:
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
         prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc
         timeout: 0s
@@ -629,6 +696,24 @@ resources:
         header:
           key: content-type
           value: application/json
+    - match:
+        grpc: {}
+        prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: BAD_SHARD
+      route:
+        cluster: orders:grpc
+        timeout: 0s
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
     - direct_response:
         body:
           inline_string: |

@@ -56,6 +56,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders
     name: orders:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"

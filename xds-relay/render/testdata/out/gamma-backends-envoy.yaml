@@ -248,6 +248,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: next.shop
     name: next.shop:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -354,6 +359,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders.shop
     name: orders.shop:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -495,6 +505,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: far.shop
     name: far.shop:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"

@@ -58,6 +58,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: http
+          service: orders.shop
     name: orders.shop:http
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -406,6 +411,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: web
+          service: next.shop
     name: next.shop:web
     retry_policy:
       host_selection_retry_max_attempts: "5"

@@ -69,6 +69,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:http/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -109,6 +115,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: http
+          service: orders
     name: orders:http
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -157,7 +168,16 @@ resources:
         timeout: 0s
     - match:
         grpc: {}
+        headers:
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
         prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:http
         timeout: 0s
@@ -188,6 +208,24 @@ resources:
         header:
           key: content-type
           value: application/json
+    - match:
+        grpc: {}
+        prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: BAD_SHARD
+      route:
+        cluster: orders:http
+        timeout: 0s
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
     - direct_response:
         body:
           inline_string: |
@@ -305,6 +343,8 @@ resources:
             - remove_on_match:
                 key_matcher:
                   prefix: x-pentad-
+            - remove: traceparent
+            - remove: tracestate
             - append:
                 append_action: OVERWRITE_IF_EXISTS_OR_ADD
                 header:

@@ -67,6 +67,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz02.sh-a
+        center: sh-a
+        unit: rz02
   name: orders:grpc/rz02.sh-a
   outlier_detection:
     base_ejection_time: 5s
@@ -100,6 +106,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders
     name: orders:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -145,6 +156,17 @@ resources:
             end: "100"
             start: "99"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz02.sh-a
+            center: sh-a
+            unit: rz02
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc/rz02.sh-a
         timeout: 0s
@@ -167,6 +189,12 @@ resources:
             end: "100"
             start: "99"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz02.sh-a
+            center: sh-a
+            unit: rz02
       response_headers_to_add:
       - append_action: OVERWRITE_IF_EXISTS_OR_ADD
         header:
@@ -178,7 +206,16 @@ resources:
           value: application/json
     - match:
         grpc: {}
+        headers:
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
         prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc
         timeout: 0s
@@ -209,6 +246,24 @@ resources:
         header:
           key: content-type
           value: application/json
+    - match:
+        grpc: {}
+        prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: BAD_SHARD
+      route:
+        cluster: orders:grpc
+        timeout: 0s
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
     - direct_response:
         body:
           inline_string: |

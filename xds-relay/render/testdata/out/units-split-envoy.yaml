@@ -108,6 +108,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:grpc/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -150,6 +156,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:grpc|version=v1/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -192,6 +204,12 @@ resources:
     eds_config:
       ads: {}
       resource_api_version: V3
+  metadata:
+    filter_metadata:
+      pentad.dev:
+        cell: rz01.hz-a
+        center: hz-a
+        unit: rz01
   name: orders:grpc|version=v2/rz01.hz-a
   outlier_detection:
     base_ejection_time: 5s
@@ -225,6 +243,11 @@ resources:
   virtual_hosts:
   - domains:
     - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders
     name: orders:grpc
     retry_policy:
       host_selection_retry_max_attempts: "5"
@@ -309,6 +332,17 @@ resources:
             end: "100"
             start: "50"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc/rz01.hz-a
         timeout: 0s
@@ -331,6 +365,12 @@ resources:
             end: "100"
             start: "50"
         prefix: ""
+      metadata:
+        filter_metadata:
+          pentad.dev:
+            cell: rz01.hz-a
+            center: hz-a
+            unit: rz01
       response_headers_to_add:
       - append_action: OVERWRITE_IF_EXISTS_OR_ADD
         header:
@@ -342,7 +382,16 @@ resources:
           value: application/json
     - match:
         grpc: {}
+        headers:
+        - name: x-pentad-shard
+          range_match:
+            end: "100"
         prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: FROZEN
       route:
         cluster: orders:grpc
         timeout: 0s
@@ -373,6 +422,24 @@ resources:
         header:
           key: content-type
           value: application/json
+    - match:
+        grpc: {}
+        prefix: ""
+      response_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-reason
+          value: BAD_SHARD
+      route:
+        cluster: orders:grpc
+        timeout: 0s
+      typed_per_filter_config:
+        envoy.filters.http.fault:
+          '@type': type.googleapis.com/envoy.extensions.filters.http.fault.v3.HTTPFault
+          abort:
+            grpc_status: 9
+            percentage:
+              numerator: 100
     - direct_response:
         body:
           inline_string: |
