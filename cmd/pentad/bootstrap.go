@@ -105,6 +105,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	}
 	flags := cmd.Flags()
 	addBootstrapFlags(cmd, &config.Config, &certificates)
+	addTelemetryFlags(cmd, &config.Telemetry)
 	flags.StringVar(&config.Listen, "listen", "127.0.0.1:15001", "the loopback `address` at which applications call services")
 	flags.StringArrayVar(&config.TCP, "tcp", nil, "`PORT=SERVICE:PORT-NAME` for a service over plain TCP; may be repeated")
 	flags.StringArrayVar(&config.Dubbo, "dubbo", nil, "`PORT=SERVICE:PORT-NAME` for a service over Dubbo; may be repeated")

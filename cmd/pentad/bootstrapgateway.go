@@ -33,6 +33,7 @@ that were replaced. Relative paths begin in the folder in which Envoy starts.`,
 		},
 	}
 	addBootstrapFlags(cmd, &config.Config, &certificates)
+	addTelemetryFlags(cmd, &config.Telemetry)
 	flags := cmd.Flags()
 	flags.StringVar(&config.Listen, "listen", "0.0.0.0:8443", "the `address` for callers; [::]:PORT takes IPv4 and IPv6")
 	flags.StringVar(&config.TLSCert, "tls-cert", "", "the PEM `file` of the certificate for the public hosts, with its intermediates")

@@ -31,6 +31,7 @@ the networks by a private line or a VPN. For requests from outside, use pentad b
 		},
 	}
 	addBootstrapFlags(cmd, &config.Config, &certificates)
+	addTelemetryFlags(cmd, &config.Telemetry)
 	flags := cmd.Flags()
 	flags.StringVar(&config.Cluster, "cluster", "", "the `name` of the Cluster to which the gateway leads; the relays must be its own")
 	flags.StringSliceVar(&config.From, "from", nil, "a `range` of addresses that may connect, as in 10.2.0.0/16; repeat it for up to 16")

@@ -27,7 +27,8 @@ type EnvoyConfig struct {
 	// callers, and where the application listens.
 	Inbound []string
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
-	Secrets string
+	Secrets   string
+	Telemetry Telemetry
 }
 
 // Names of the files and secrets with which Envoy reads the certificates.
@@ -49,6 +50,7 @@ func Envoy(c EnvoyConfig) (text []byte, secrets map[string][]byte, err error) {
 		file["static_resources"] = c.guardedResources(guarded)
 		c.limitConnections(file)
 	}
+	c.addTelemetry(file)
 	return encodeAll(file, c.secrets())
 }
 
@@ -123,7 +125,12 @@ func (c EnvoyConfig) validate() ([]string, []inbound, error) {
 		names = append(names, p.name())
 	}
 	guarded, inboundErrs := c.parseInbound(own.taken)
-	errs = slices.Concat(errs, own.errs, inboundErrs)
+	for _, in := range guarded {
+		own.taken = append(own.taken, in.public, in.private)
+	}
+	var telemetryErrs field.ErrorList
+	names[0], telemetryErrs = c.reportingListener(names[0], own.taken...)
+	errs = slices.Concat(errs, own.errs, inboundErrs, telemetryErrs)
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), errs.ToAggregate()}); err != nil {
 		return nil, nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
@@ -24,6 +25,7 @@ type GatewayConfig struct {
 	Proxies uint8
 	// JWKS is the URL of the keys that sign bearer tokens. It may be empty. JWKSCA is the PEM file that verifies its server.
 	JWKS, JWKSCA string
+	Telemetry    Telemetry
 }
 
 // The Listener that relays render refers to these names.
@@ -38,10 +40,11 @@ const (
 
 // Gateway is like Envoy, for a gateway.
 func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error) {
-	envoy := EnvoyConfig{Config: c.Config, Admin: c.Admin, Secrets: c.Secrets}
+	envoy := EnvoyConfig{Config: c.Config, Listen: c.Listen, Admin: c.Admin, Secrets: c.Secrets, Telemetry: c.Telemetry}
 	listener, errs := c.listener(envoy.secretFile(publicSecret))
+	listener, telemetryErrs := envoy.reportingGateway(listener)
 	clusters, keysErrs := c.keyServer()
-	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), append(errs, keysErrs...).ToAggregate()}); err != nil {
+	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), slices.Concat(errs, keysErrs, telemetryErrs).ToAggregate()}); err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
 	file := envoy.gatewayFile("gateway", listener, clusters...)
@@ -56,7 +59,15 @@ func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error
 func (c EnvoyConfig) gatewayFile(program, listener string, clusters ...tree) tree {
 	file := c.file(tree{"program": program, "listeners": []string{listener}}, clusters...)
 	c.limitConnections(file)
+	c.addTelemetry(file)
 	return file
+}
+
+// reportingGateway is like reportingListener, for an Envoy whose only addresses are Listen and Admin. openAddress checks these.
+func (c EnvoyConfig) reportingGateway(listener string) (string, field.ErrorList) {
+	listen, _ := netip.ParseAddrPort(c.Listen)
+	admin, _ := netip.ParseAddrPort(c.Admin)
+	return c.reportingListener(listener, listen, admin)
 }
 
 func (c EnvoyConfig) limitConnections(file tree) {
@@ -130,22 +141,35 @@ func (c GatewayConfig) keyServer() ([]tree, field.ErrorList) {
 	if c.JWKSCA == "" {
 		return nil, field.ErrorList{field.Required(field.NewPath("jwks-ca"), "the PEM file that verifies the server in jwks")}
 	}
-	kind, san, sni := "LOGICAL_DNS", "DNS", at.Hostname()
-	if _, err := netip.ParseAddr(at.Hostname()); err == nil {
+	return []tree{remoteCluster(keysCluster, address, c.JWKSCA)}, nil
+}
+
+// remoteCluster returns a static cluster for a valid host and port. With a PEM file of authorities, it uses TLS, offers the protocols, and
+// verifies the host.
+func remoteCluster(name, address, authorities string, protocols ...string) tree {
+	host, _, _ := net.SplitHostPort(address)
+	kind, san, sni := "LOGICAL_DNS", "DNS", host
+	if _, err := netip.ParseAddr(host); err == nil {
 		kind, san, sni = "STATIC", "IP_ADDRESS", ""
 	}
-	return []tree{{
-		"name": keysCluster, "type": kind, "dns_lookup_family": "ALL", "connect_timeout": "5s",
-		"load_assignment": tree{"cluster_name": keysCluster, "endpoints": []tree{{"lb_endpoints": []tree{{"endpoint": tree{"address": socket(address)}}}}}},
-		"transport_socket": tree{"name": "envoy.transport_sockets.tls", "typed_config": tree{
-			"@type": "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext", "sni": sni,
-			"common_tls_context": tree{
-				"tls_params": tree{"tls_maximum_protocol_version": "TLSv1_3"},
-				"validation_context": tree{
-					"trusted_ca":                    tree{"filename": c.JWKSCA},
-					"match_typed_subject_alt_names": []tree{{"san_type": san, "matcher": tree{"exact": at.Hostname()}}},
-				},
-			},
-		}},
-	}}, nil
+	cluster := tree{
+		"name": name, "type": kind, "dns_lookup_family": "ALL", "connect_timeout": "5s",
+		"load_assignment": tree{"cluster_name": name, "endpoints": []tree{{"lb_endpoints": []tree{{"endpoint": tree{"address": socket(address)}}}}}},
+	}
+	if authorities == "" {
+		return cluster
+	}
+	context := tree{
+		"tls_params": tree{"tls_maximum_protocol_version": "TLSv1_3"},
+		"validation_context": tree{
+			"trusted_ca":                    tree{"filename": authorities},
+			"match_typed_subject_alt_names": []tree{{"san_type": san, "matcher": tree{"exact": host}}},
+		},
+	}
+	if len(protocols) > 0 {
+		context["alpn_protocols"] = protocols
+	}
+	cluster["transport_socket"] = extension("envoy.transport_sockets.tls", "transport_sockets.tls.v3.UpstreamTlsContext",
+		tree{"sni": sni, "common_tls_context": context})
+	return cluster
 }

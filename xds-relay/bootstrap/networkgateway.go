@@ -19,7 +19,8 @@ type NetworkGatewayConfig struct {
 	// Cluster is the name of the Cluster. The relays must be its own.
 	Cluster string
 	// From has the ranges of addresses that may connect.
-	From []string
+	From      []string
+	Telemetry Telemetry
 }
 
 // maxRanges limits From, so that the name of the listener stays within maxListenerName.
@@ -31,12 +32,12 @@ func NetworkGateway(c NetworkGatewayConfig) (text []byte, secrets map[string][]b
 	if len(validation.IsDNS1123Label(c.Cluster)) > 0 {
 		errs = append(errs, field.Invalid(field.NewPath("cluster"), c.Cluster, "must be the name of the Cluster to which the gateway leads"))
 	}
-	errs = append(errs, validateRanges(field.NewPath("from"), c.From)...)
+	envoy := EnvoyConfig{Config: c.Config, Listen: c.Listen, Admin: c.Admin, Secrets: c.Secrets, Telemetry: c.Telemetry}
+	listener, telemetryErrs := envoy.reportingGateway(fmt.Sprintf("gateway/%s/%s/%s", c.Cluster, at, strings.Join(c.From, ",")))
+	errs = slices.Concat(errs, validateRanges(field.NewPath("from"), c.From), telemetryErrs)
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), errs.ToAggregate()}); err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
-	envoy := EnvoyConfig{Config: c.Config, Admin: c.Admin, Secrets: c.Secrets}
-	listener := fmt.Sprintf("gateway/%s/%s/%s", c.Cluster, at, strings.Join(c.From, ","))
 	return encodeAll(envoy.gatewayFile("network-gateway", listener), envoy.secrets())
 }
 
