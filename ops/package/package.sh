@@ -23,7 +23,7 @@ usr=$stage/usr doc=$stage/usr/share/doc/pentad
 
 install -D -m 755 "$program" "$usr/bin/pentad"
 install -D -m 644 -t "$usr/lib/systemd/system" ops/package/systemd/*.service
-install -D -m 644 -t "$usr/share/pentad" ops/package/alerts.yaml
+install -D -m 644 -t "$usr/share/pentad" ops/package/{alerts.yaml,dashboard.json}
 git ls-files docs '*.md' unitization/fence/webhook/doc.go | while read -r file; do install -D -m 644 "$file" "$doc/$file"; done
 
 ops/package/licences.sh >"$doc/copyright"
