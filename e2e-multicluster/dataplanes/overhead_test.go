@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -22,27 +24,36 @@ import (
 )
 
 // BenchmarkOverhead compares requests through Pentad's listener with requests through one plain route of the same Envoy, in turns. The
-// service has eight units and the most overrides that are allowed. It answers at once, and there is no TLS.
+// service has eight units and the most overrides that are allowed. It answers at once, and there is no TLS. The cases with + add one
+// kind of telemetry.
 func BenchmarkOverhead(b *testing.B) {
 	backend := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer backend.Close()
+	collector := (&collector{discard: true}).listen(b)
 	for _, class := range []render.Class{render.ClassEnvoy, render.ClassGateway} {
-		b.Run(class.String(), func(b *testing.B) {
-			free := freeAddresses(b, 3)
-			relay := serveResources(b, class, eightUnits(b, class, netip.MustParseAddrPort(backend.Listener.Addr().String())))
-			own := bootstrap.Config{Node: "test", Region: "hangzhou", Center: center, Relays: []string{relay}, SingleRelay: true}
-			config, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{Config: own, Listen: free[0], Admin: free[1]})
-			call := request{host: "orders", status: http.StatusOK, headers: map[string]string{render.HeaderShard: "79"}}
-			if class == render.ClassGateway {
-				config, _, err = bootstrap.Gateway(bootstrap.GatewayConfig{Config: own, Listen: free[0], Admin: free[1], Plaintext: true})
-				call.headers = map[string]string{"x-user-id": "2088000000000079"}
-			}
-			if err != nil {
-				b.Fatal(err)
-			}
-			startEnvoy(b, "Envoy", free[0], free[1], "delta", withPlainRoute(b, config, free[2], "orders:http/rz7."+center))
-			compareLatency(b, call, free[0], free[2])
-		})
+		for _, option := range []string{"", "+metrics", "+log", "+traces1", "+traces100"} {
+			b.Run(class.String()+option, func(b *testing.B) {
+				free := freeAddresses(b, 4)
+				reports := map[string]bootstrap.Telemetry{
+					"+metrics": {Metrics: free[3]}, "+log": {AccessLog: filepath.Join(b.TempDir(), "calls.log")},
+					"+traces1": {OTLP: collector, TracePercent: "1"}, "+traces100": {OTLP: collector, TracePercent: "100"},
+				}[option]
+				relay := serveResources(b, class, eightUnits(b, class, netip.MustParseAddrPort(backend.Listener.Addr().String())))
+				own := bootstrap.Config{Node: "test", Region: "hangzhou", Center: center, Relays: []string{relay}, SingleRelay: true}
+				config, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{Config: own, Listen: free[0], Admin: free[1], Telemetry: reports})
+				call := request{host: "orders", status: http.StatusOK, headers: map[string]string{render.HeaderShard: "79"}}
+				if class == render.ClassGateway {
+					config, _, err = bootstrap.Gateway(bootstrap.GatewayConfig{Config: own, Listen: free[0], Admin: free[1], Plaintext: true, Telemetry: reports})
+					call.headers = map[string]string{"x-user-id": "2088000000000079"}
+				}
+				if err != nil {
+					b.Fatal(err)
+				}
+				proxy := startEnvoy(b, "Envoy", free[0], free[1], "delta", withPlainRoute(b, config, free[2], "orders:http/rz7."+center))
+				compareLatency(b, call, free[0], free[2])
+				compareProcessorTime(b, proxy, call, free[0], free[2])
+			})
+		}
 	}
 	b.Run("guard", func(b *testing.B) {
 		s, free, application := startGuardedShop(b), freeAddresses(b, 4), backend.Listener.Addr().String()
@@ -77,15 +88,53 @@ func compareLatency(b *testing.B, call request, ours, plain string) {
 	}
 }
 
+// compareProcessorTime is like compareLatency, for the time that Envoy computes. Other work on the machine disturbs it far less.
+func compareProcessorTime(b *testing.B, proxy *envoy, call request, ours, plain string) {
+	const rounds, calls = 41, 100
+	var ratios, plains []float64
+	for range rounds {
+		var took [2]float64
+		for i, address := range []string{ours, plain} {
+			before := processorTime(b, proxy)
+			for range calls {
+				if err := call.check(address); err != nil {
+					b.Fatal(err)
+				}
+			}
+			took[i] = (processorTime(b, proxy) - before).Seconds()
+		}
+		ratios, plains = append(ratios, took[0]/took[1]), append(plains, took[1]/calls*1e6)
+	}
+	slices.Sort(ratios)
+	slices.Sort(plains)
+	b.ReportMetric(ratios[rounds/2], "cpu/plain")
+	b.ReportMetric(plains[rounds/2], "plain-cpu-µs")
+}
+
+// processorTime returns how long all threads of an Envoy have run.
+func processorTime(b *testing.B, proxy *envoy) (sum time.Duration) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", proxy.process.Pid)) // the pattern is valid
+	for _, thread := range threads {
+		var ran time.Duration
+		text, err := os.ReadFile(thread)
+		if _, scanErr := fmt.Sscan(string(text), &ran); err != nil || scanErr != nil {
+			b.Fatal(err, scanErr)
+		}
+		sum += ran
+	}
+	return sum
+}
+
 // withPlainRoute adds a listener with one route, and no filter but the router, to a bootstrap.
 func withPlainRoute(b *testing.B, config []byte, address, cluster string) []byte {
-	var file map[string]map[string]any
+	var file map[string]any
 	if err := json.Unmarshal(config, &file); err != nil {
 		b.Fatal(err)
 	}
 	at := netip.MustParseAddrPort(address)
-	others, _ := file["static_resources"]["listeners"].([]any)
-	file["static_resources"]["listeners"] = append(others, json.RawMessage(fmt.Sprintf(`{
+	static := file["static_resources"].(map[string]any)
+	others, _ := static["listeners"].([]any)
+	static["listeners"] = append(others, json.RawMessage(fmt.Sprintf(`{
 		"address": {"socket_address": {"address": %q, "port_value": %d}},
 		"filter_chains": [{"filters": [{"name": "plain", "typed_config": {
 			"@type": "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager",
@@ -112,7 +161,7 @@ func eightUnits(b *testing.B, class render.Class, at netip.AddrPort) *feed.Log {
 		Policy:   &v1alpha1.ServicePolicySpec{Gateway: public}, Units: &catalog.Units{Shards: 80},
 	}
 	for i := range 8 {
-		cell := &catalog.Cell{Name: fmt.Sprintf("rz%d.%s", i, center), Center: center, Region: "hangzhou", Clusters: orders.Clusters}
+		cell := &catalog.Cell{Name: fmt.Sprintf("rz%d.%s", i, center), Unit: fmt.Sprint("rz", i), Center: center, Region: "hangzhou", Clusters: orders.Clusters}
 		orders.Units.Cells = append(orders.Units.Cells, cell)
 		orders.Units.Ranges = append(orders.Units.Ranges, catalog.Range{From: 10 * i, To: 10*i + 9, Cells: []string{cell.Name}})
 	}
