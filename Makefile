@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-xds bench-envoy bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-xds bench-envoy bench-policy bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated clean check-go
 
 help: ## show this list
@@ -45,7 +45,7 @@ image: check-go ## build a container image for Kubernetes clusters, as an OCI ar
 	@echo "$(BIN)/pentad-image.tar has the image $(IMAGE)"
 
 demo: build ## run a drill: five centers under traffic, a region that dies, and a report with a verdict
-	@$(PENTAD) drill
+	@$(PENTAD) drill $(DRILLFLAGS)
 
 dev: build ## run a whole estate on this machine, until Ctrl-C
 	@$(PENTAD) dev --data $(DATA)
@@ -68,13 +68,16 @@ planted: check-go ## run only the searches for planted bugs
 
 bench: check-go ## run the benchmarks; the results are ratios to a named peer or a lower bound, measured in the same run
 	@$(GO) test -run '^$$' -bench . -benchtime 1s -timeout 60m ./...
-	@$(MAKE) --no-print-directory bench-envoy bench-etcd
+	@$(MAKE) --no-print-directory bench-envoy bench-policy bench-etcd
 
 bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plane, and beside faulty clients (RUN=name selects)
 	@$(GO) test -vet=off -run '^$$' -bench '$(or $(RUN),.)' -benchtime 1x -timeout 30m ./xds-relay/serve/load
 
 bench-envoy: build ## compare requests through Pentad's listeners with a plain route of the same Envoy
-	@tools/e2e-dataplanes.sh -run '^$$' -bench . -benchtime 20000x
+	@tools/e2e-dataplanes.sh -run '^$$' -bench Overhead -benchtime 20000x
+
+bench-policy: build ## measure how long a change of a policy takes to reach real data planes, with 10,000 services present
+	@tools/e2e-dataplanes.sh -run '^$$' -bench PolicyChange -benchtime 300x
 
 BENCHFLAGS ?=
 bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, built from its module (BENCHFLAGS=-h lists flags)
@@ -133,7 +136,7 @@ soak: build ## run many hours of tests before a release: long explorations, simu
 	@$(MAKE) --no-print-directory e2e
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters e2e-dataplanes
 	@$(MAKE) --no-print-directory e2e-mosn
-	@$(MAKE) --no-print-directory drill-planted
+	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy $(MAKE) --no-print-directory drill-planted
 
 lint: check-go ## run gofmt, vet and staticcheck, and check the import walls
 	@tools/lint.sh
