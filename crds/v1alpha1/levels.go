@@ -25,6 +25,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.limits", func(o Object) bool { return o.(*ServicePolicy).Spec.Limits != nil }},
 		{4, "spec.outliers", func(o Object) bool { return o.(*ServicePolicy).Spec.Outliers != nil }},
 		{4, "spec.calls", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Calls) > 0 }},
+		{4, "spec.access", func(o Object) bool { return o.(*ServicePolicy).Spec.Access != nil }},
 	},
 	KindUnitization: {
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},

@@ -73,6 +73,9 @@ type ServicePolicySpec struct {
 	// +optional
 	// +listType=set
 	Calls []string `json:"calls,omitempty"`
+	// access says who may call the service. Without it, calls have no TLS, and instances that check their callers refuse every call.
+	// +optional
+	Access *Access `json:"access,omitempty"`
 }
 
 // FailoverScope is a place relative to the caller.
@@ -236,6 +239,7 @@ func ValidateServicePolicy(policy *ServicePolicy) field.ErrorList {
 	errs = append(errs, validateFailover(spec.Child("failover"), policy.Spec.Failover)...)
 	errs = append(errs, validateGateway(spec.Child("gateway"), policy.Spec.Gateway)...)
 	errs = append(errs, validateTraffic(spec, &policy.Spec)...)
+	errs = append(errs, validateAccess(spec.Child("access"), policy.Spec.Access)...)
 	if timeouts := policy.Spec.Timeouts; timeouts != nil {
 		path := spec.Child("timeouts")
 		errs = append(errs, validateTimeout(path.Child("request"), timeouts.Request)...)

@@ -6,6 +6,16 @@
 package v1alpha1
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Access) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Access"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AccessRule) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.AccessRule"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Cell) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Cell"
 }

@@ -97,6 +97,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		runtime.TypeMeta{}.OpenAPIModelName():                            schema_k8sio_apimachinery_pkg_runtime_TypeMeta(ref),
 		runtime.Unknown{}.OpenAPIModelName():                             schema_k8sio_apimachinery_pkg_runtime_Unknown(ref),
 		version.Info{}.OpenAPIModelName():                                schema_k8sio_apimachinery_pkg_version_Info(ref),
+		v1alpha1.Access{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Access(ref),
+		v1alpha1.AccessRule{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref),
 		v1alpha1.Cell{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Cell(ref),
 		v1alpha1.Center{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Center(ref),
 		v1alpha1.CenterList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_CenterList(ref),
@@ -4029,6 +4031,137 @@ func schema_k8sio_apimachinery_pkg_version_Info(ref common.ReferenceCallback) co
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Access(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Access says who may call a service. Callers are known by their certificates. The instances of the service check them, if their bootstrap names the service with --access.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is Enforce, Report or Open. Empty means Enforce. A running service goes from Open through Report to Enforce.\n\nPossible enum values:\n - `\"Enforce\"` makes callers use mutual TLS, and instances refuse the calls that no rule allows.\n - `\"Open\"` leaves calls without TLS, and instances take every call.\n - `\"Report\"` makes callers use mutual TLS. Instances take every call, and Envoy logs those that no rule allows.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Enforce", "Open", "Report"},
+						},
+					},
+					"allow": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "allow lists the calls that are allowed. A call must match one rule. Empty allows none.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.AccessRule{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"servers": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "servers are the identities of the service's instances, in the same form as callers. Callers refuse to send calls to others. Empty means every workload of the estate.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.AccessRule{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AccessRule allows the calls that match all its fields.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"callers": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "callers are identities, such as workload/checkout. A * stands for one part of the name, as in workload/pod/*/shop/web, and ** at the end for one or more. The word anyone includes callers without a certificate.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"paths": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "paths limits the rule to these paths and all below them: /orders includes /orders/7, but not /orders7. For gRPC, /shop.Orders is a service and /shop.Orders/Get a method. Empty means all.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"methods": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "methods limits the rule to these methods of HTTP, such as GET. Every gRPC call has the method POST. Empty means all.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"callers"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Cell(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6149,12 +6282,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 							},
 						},
 					},
+					"access": {
+						SchemaProps: spec.SchemaProps{
+							Description: "access says who may call the service. Without it, calls have no TLS, and instances that check their callers refuse every call.",
+							Ref:         ref(v1alpha1.Access{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"service"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Limits{}.OpenAPIModelName(), v1alpha1.Outliers{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.Route{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
+			v1alpha1.Access{}.OpenAPIModelName(), v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Limits{}.OpenAPIModelName(), v1alpha1.Outliers{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.Route{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
 	}
 }
 
