@@ -24,7 +24,7 @@ const (
 // reads reports whether the catalog uses a kind of the intent feed.
 func reads(kind string) bool {
 	switch kind {
-	case kindCenter, kindCluster, kindServicePolicy, kindUnitization, model.KindOwnership, model.KindLiveness:
+	case kindCenter, kindCluster, kindServicePolicy, kindUnitization, model.KindOwnership, model.KindLiveness, model.KindIdentity:
 		return true
 	}
 	return false
@@ -39,6 +39,9 @@ type intent struct {
 	// every catalog would use the first by name.
 	policyOf      map[string][]string
 	policyChanges uint64
+	// revoked holds the revoked workloads, and revocations counts its changes.
+	revoked     map[string]decoded[*modelpb.Identity]
+	revocations uint64
 
 	// livenesses holds the quorum's decisions, by cluster.
 	livenesses map[string]decoded[*modelpb.Liveness]
@@ -58,6 +61,7 @@ func newIntent() intent {
 		clusters: map[string]decoded[*declaredCluster]{},
 		policies: map[string]decoded[*v1alpha1.ServicePolicySpec]{},
 		policyOf: map[string][]string{},
+		revoked:  map[string]decoded[*modelpb.Identity]{},
 
 		livenesses: map[string]decoded[*modelpb.Liveness]{},
 
@@ -130,6 +134,7 @@ func (c *Catalog) applyIntent(b feed.Batch, touched changes) {
 	undeclareUnnamed(c, kindUnitization, c.intent.unitizations, named, touched)
 	undeclareUnnamed(c, model.KindOwnership, c.intent.ownerships, named, touched)
 	undeclareUnnamed(c, model.KindLiveness, c.intent.livenesses, named, touched)
+	undeclareUnnamed(c, model.KindIdentity, c.intent.revoked, named, touched)
 }
 
 func undeclareUnnamed[M any](c *Catalog, kind string, held map[string]decoded[M], named map[recordID]struct{},
@@ -160,6 +165,8 @@ func (c *Catalog) declare(kind, name string, value []byte, touched changes) erro
 		return c.declareOwnership(name, value, touched)
 	case model.KindLiveness:
 		return c.declareLiveness(name, value, touched)
+	case model.KindIdentity:
+		return c.declareIdentity(name, value)
 	default:
 		return c.declarePolicy(name, value, touched)
 	}
