@@ -17,7 +17,7 @@ func GatewaysCarry(p *modelpb.Port) bool {
 
 // Crosses reports whether callers reach a port of a service in a cluster through the cluster's gateways.
 func (f From) Crosses(s *catalog.Service, c *catalog.ClusterEndpoints, port string) bool {
-	return f.Gateways && c.OtherNetwork && len(c.Gateways) > 0 &&
+	return f.Gateways && c.OtherNetwork && len(c.Gateways) > 0 && !s.Policy.MutualTLS() && // a gateway must read each request
 		slices.ContainsFunc(s.Ports, func(p *modelpb.Port) bool { return p.GetName() == port && GatewaysCarry(p) })
 }
 

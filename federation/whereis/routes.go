@@ -131,6 +131,8 @@ func fromOtherNetworks(s *catalog.Service, c catalog.ClusterEndpoints) string {
 	switch {
 	case len(c.Gateways) == 0:
 		return "callers in other networks don't reach it: it has no gateways"
+	case s.Policy.MutualTLS():
+		return "callers in other networks don't reach it: gateways can't pass on the certificates that spec.access of its policy needs"
 	case len(closed) == len(s.Ports):
 		return "callers in other networks don't reach it: gateways carry only ports that are declared as HTTP or gRPC"
 	}
