@@ -28,6 +28,8 @@ type stream struct {
 	budget *budget
 	// claims counts the reasons to flush that no finished flush has covered.
 	claims atomic.Int64
+	// onlySecrets keeps a stream out of the status, which has its data plane's other stream.
+	onlySecrets atomic.Bool
 	// ended receives the status of the stream.
 	ended chan error
 
@@ -61,6 +63,11 @@ var errStopping = status.Error(codes.Unavailable, "this relay is shutting down")
 
 // serve runs one stream. open creates the session for its variant of the protocol.
 func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, recv func() (Q, error), open func(Config, *table) S) error {
+	return s.run(grpcStream, func(st *stream) error { return receive(st, recv, open) })
+}
+
+// run admits a stream, and returns when handle has returned or the server ends the stream.
+func (s *Server) run(grpcStream grpc.ServerStream, handle func(*stream) error) error {
 	if !s.complete() {
 		// No answer may be incomplete. Other relays may be ready, so the client must leave this one.
 		s.door.turnAway(grpcStream.Context())
@@ -75,7 +82,7 @@ func serve[Q request, S session[Q]](s *Server, grpcStream grpc.ServerStream, rec
 		return s.noteLimit(st, err)
 	}
 	go func() {
-		err := receive(st, recv, open)
+		err := handle(st)
 		if errors.Is(err, io.EOF) {
 			err = nil
 		}

@@ -23,6 +23,9 @@ type Config struct {
 	// Supplement returns what another xDS server adds to the view of a new stream, or nil. It gets the identity in the client's certificate
 	// and the Class of the view. It may be nil.
 	Supplement func(identity, class string) *Supplement
+	// Secret returns a secret that belongs to one data plane, as an encoded google.protobuf.Any, or false. It must be pure. If it is set,
+	// the server has the incremental form of SDS as a service of its own.
+	Secret func(n Node, name string) (body []byte, ok bool)
 	// Ready reports whether the resources are complete. Before that, streams are refused with UNAVAILABLE, without any response.
 	// With nil, it is enough that the Resources of the default view have their first commit mark. Ready is called when a stream opens,
 	// and must not block.

@@ -3,8 +3,6 @@ package serve
 import (
 	"slices"
 	"time"
-
-	"pentad.dev/pentad/federation/feed"
 )
 
 // interest is a set of names of one type that streams request. Streams that request the same names share it. So the names, their
@@ -76,7 +74,7 @@ func (t *table) enter(sh *shelf, ib *inbox, names []string) (set *interest, crea
 	for _, name := range names {
 		e := sh.entries[name]
 		if e == nil {
-			e = &entry{res: t.without(sh, name, feed.Position{})}
+			e = t.requested(sh, name)
 			sh.entries[name] = e
 		}
 		if e.sets == nil {
@@ -130,6 +128,7 @@ func (sh *shelf) leave(ib *inbox, set *interest) {
 			e.sets = nil
 			if !e.live {
 				delete(sh.entries, name)
+				sh.unfollow(e.follows, name)
 			}
 		}
 	}

@@ -28,7 +28,8 @@ import (
 //	< CLIENT ended
 //
 // Names "server/..." exist on demand, and names "gone/..." have a substitute. Content "x@7" has the since 7, and in a listener or
-// route it names cluster x. A response whose version begins with a since is shown as "< CLIENT TYPE @7 ...".
+// route it names cluster x. A response whose version begins with a since is shown as "< CLIENT TYPE @7 ...". The listener "follows/r"
+// is derived from the route r.
 //
 // "bareRDS/r=orders,1,x" is the bare form x of the route r, for version 1 of the policy of orders. The identity of a client is the first
 // letter of its name.
@@ -78,10 +79,17 @@ func scriptConfig() Config {
 	return Config{View: View{
 		OnDemand: func(_, name string) ([]byte, bool) { return []byte("made"), strings.HasPrefix(name, "server/") },
 		Absent:   func(_, name string) ([]byte, bool) { return []byte("refuse"), strings.HasPrefix(name, "gone/") },
+		Follows:  func(name string) (string, bool) { return strings.CutPrefix(name, "follows/") },
+		Derive:   scriptDerive,
 		Since:    scriptSince,
 		Clusters: scriptClusters,
 		Bare:     scriptBare,
 	}}
+}
+
+// scriptDerive takes the first letter of the routes.
+func scriptDerive(_ string, routes []byte) ([]byte, bool) {
+	return []byte("from-" + string(routes[:min(1, len(routes))])), true
 }
 
 func scriptBare(kind string, value []byte) (Bare, bool) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	secretv3 "github.com/envoyproxy/go-control-plane/envoy/service/secret/v3"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -58,6 +59,9 @@ func New(cfg Config) (*Server, error) {
 // Register adds the xDS services to a gRPC server, which must have been created with ServerOptions, or at least with Codec.
 func (s *Server) Register(r grpc.ServiceRegistrar) {
 	RegisterServices(r, s)
+	if s.cfg.Secret != nil {
+		secretv3.RegisterSecretDiscoveryServiceServer(r, secrets{server: s})
+	}
 }
 
 // Run passes changes on until ctx ends. Then it refuses new streams, calls GoAway, and closes the present streams, spread over Drain,

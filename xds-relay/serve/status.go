@@ -67,7 +67,8 @@ type Nack struct {
 func (s *Server) sorted() []*stream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(s.streams), func(a, b *stream) int { return cmp.Compare(a.id, b.id) })
+	all := slices.SortedFunc(maps.Keys(s.streams), func(a, b *stream) int { return cmp.Compare(a.id, b.id) })
+	return slices.DeleteFunc(all, func(st *stream) bool { return st.onlySecrets.Load() })
 }
 
 // Streams returns the state of every stream, with the oldest first.

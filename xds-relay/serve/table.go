@@ -18,6 +18,8 @@ type table struct {
 	at       feed.Position
 	shelves  map[string]*shelf
 	onDemand func(typeURL, name string) ([]byte, bool)
+	follows  func(listener string) (string, bool)
+	derive   func(listener string, routes []byte) ([]byte, bool)
 	absent   func(typeURL, name string) ([]byte, bool)
 	since    func(typeURL string, body []byte) uint64
 	clusters func(typeURL string, body []byte) []string
@@ -45,6 +47,8 @@ type shelf struct {
 	changed feed.Position
 	sets    map[uint64][]*interest
 	wild    map[*inbox]struct{}
+	// followers contains the requested listeners that depend on routes, by the name of the routes (derived.go).
+	followers map[string]map[string]struct{}
 
 	picture struct {
 		sync.Mutex
@@ -62,11 +66,14 @@ type entry struct {
 	// first is the position at which the name appeared.
 	first feed.Position
 	sets  map[*interest]struct{}
+	// follows is the name of the routes from which a listener is derived, or empty.
+	follows string
 }
 
 func newTable(v View, broken faults) *table {
 	t := &table{
 		shelves: make(map[string]*shelf), onDemand: v.OnDemand, absent: v.Absent, since: v.Since, epochs: v.Since != nil,
+		follows: v.Follows, derive: v.Derive,
 		clusters: v.Clusters, sunk: make(map[*interest]struct{}), broken: broken,
 		bareOf: v.Bare, forms: map[resourceID]*forms{}, policies: map[policyID]*policy{}, trials: map[*policy]struct{}{},
 	}
@@ -165,6 +172,9 @@ func (t *table) put(r *feed.Record, now time.Time, woken []*inbox) []*inbox {
 	}
 	if !e.live && len(e.sets) == 0 {
 		delete(sh.entries, r.Key)
+	}
+	if r.Kind == RouteType {
+		woken = t.deriveAgain(r, now, woken)
 	}
 	return woken
 }

@@ -10,6 +10,8 @@ const (
 	SecretType   = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret"
 	// GenericRouteType has the routes of Envoy's generic_proxy, for Dubbo.
 	GenericRouteType = "type.googleapis.com/envoy.extensions.filters.network.generic_proxy.v3.RouteConfiguration"
+	// FilterType has the configuration of one filter of an Envoy (ECDS).
+	FilterType = "type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig"
 )
 
 // kind is how responses of one resource type behave.
@@ -41,6 +43,8 @@ func kindOf(url string) kind {
 	switch url {
 	case SecretType:
 		return kind{url: url, label: "SDS", rank: 0}
+	case FilterType:
+		return kind{url: url, label: "ECDS", urgent: true, rank: 3}
 	case ClusterType:
 		return kind{url: url, label: "CDS", whole: true, wildcard: true, rank: 1}
 	case EndpointType:

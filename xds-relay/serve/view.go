@@ -26,6 +26,11 @@ type View struct {
 	// as an encoded google.protobuf.Any. It returns false if there is none with this name. A record in Resources takes precedence.
 	// OnDemand must be pure: the same arguments give the same bytes, and it must not block. It may be nil.
 	OnDemand func(typeURL, name string) (body []byte, ok bool)
+	// Follows returns the name of the routes on which the content of a listener depends, or false. Such a listener is created on request
+	// by Derive, and again whenever these routes change. routes has the same format as in Resources, and is nil if they don't exist. Both
+	// must be pure, like OnDemand, and may be nil together.
+	Follows func(listener string) (routes string, ok bool)
+	Derive  func(listener string, routes []byte) (body []byte, ok bool)
 	// Absent returns substitute content for a name that does not exist, such as a route that refuses calls or an empty assignment.
 	// It is called if OnDemand returns false. It must be pure, like OnDemand. If it is nil or returns false, clients get the resource
 	// error NOT_FOUND, which grpc-go does not read.
