@@ -1,0 +1,267 @@
+resources:
+- '@type': type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment
+  cluster_name: orders:grpc
+  endpoints:
+  - lb_endpoints:
+    - endpoint:
+        address:
+          socket_address:
+            address: 10.1.0.1
+            port_value: 9000
+    load_balancing_weight: 1000000
+    locality:
+      region: hangzhou
+      sub_zone: hz-a
+      zone: hz-a
+- '@type': type.googleapis.com/envoy.config.cluster.v3.Cluster
+  circuit_breakers:
+    thresholds:
+    - max_connections: 2147483647
+      max_pending_requests: 2147483647
+      max_requests: 2147483647
+      max_retries: 2147483647
+  common_lb_config:
+    locality_weighted_lb_config: {}
+  connect_timeout: 2s
+  eds_cluster_config:
+    eds_config:
+      ads: {}
+      resource_api_version: V3
+  name: orders:grpc
+  outlier_detection:
+    base_ejection_time: 5s
+    consecutive_local_origin_failure: 2
+    enforcing_consecutive_5xx: 0
+    enforcing_consecutive_gateway_failure: 0
+    enforcing_consecutive_local_origin_failure: 100
+    enforcing_local_origin_success_rate: 0
+    enforcing_success_rate: 0
+    interval: 1s
+    max_ejection_percent: 100
+    max_ejection_time: 30s
+    split_external_local_origin_errors: true
+  transport_socket:
+    name: envoy.transport_sockets.tls
+    typed_config:
+      '@type': type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+      common_tls_context:
+        combined_validation_context:
+          default_validation_context:
+            match_typed_subject_alt_names:
+            - matcher:
+                exact: spiffe://pentad.example/workload/orders
+              san_type: URI
+            - matcher:
+                safe_regex:
+                  regex: spiffe://pentad\.example/workload/cell/[!-.0-~]+
+              san_type: URI
+          validation_context_sds_secret_config:
+            name: authorities
+            sds_config:
+              api_config_source:
+                api_type: DELTA_GRPC
+                grpc_services:
+                - envoy_grpc:
+                    cluster_name: pentad-relays
+                    retry_policy:
+                      retry_back_off:
+                        base_interval: 0.100s
+                        max_interval: 2s
+                transport_api_version: V3
+              resource_api_version: V3
+        tls_certificate_sds_secret_configs:
+        - name: certificate
+          sds_config:
+            api_config_source:
+              api_type: DELTA_GRPC
+              grpc_services:
+              - envoy_grpc:
+                  cluster_name: pentad-relays
+                  retry_policy:
+                    retry_back_off:
+                      base_interval: 0.100s
+                      max_interval: 2s
+              transport_api_version: V3
+            resource_api_version: V3
+        tls_params:
+          tls_maximum_protocol_version: TLSv1_3
+  type: EDS
+  typed_extension_protocol_options:
+    envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+      '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      explicit_http_config:
+        http2_protocol_options: {}
+  upstream_connection_options:
+    tcp_keepalive:
+      keepalive_interval: 5
+      keepalive_probes: 3
+      keepalive_time: 10
+- '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
+  name: orders:grpc
+  virtual_hosts:
+  - domains:
+    - '*'
+    metadata:
+      filter_metadata:
+        pentad.dev:
+          port: grpc
+          service: orders
+    name: orders:grpc
+    retry_policy:
+      host_selection_retry_max_attempts: "5"
+      num_retries: 3
+      retry_back_off:
+        base_interval: 0.005s
+        max_interval: 0.050s
+      retry_host_predicate:
+      - name: envoy.retry_host_predicates.previous_hosts
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
+      retry_on: connect-failure,refused-stream,reset-before-request
+      retry_priority:
+        name: envoy.retry_priorities.previous_priorities
+        typed_config:
+          '@type': type.googleapis.com/envoy.extensions.retry.priority.previous_priorities.v3.PreviousPrioritiesConfig
+          update_frequency: 2
+    routes:
+    - match:
+        prefix: ""
+      route:
+        cluster: orders:grpc
+        timeout: 0s
+- '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
+  key:
+    fragments:
+    - string_key: orders
+  name: orders
+  route_configuration_name: orders:grpc
+- '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
+  key:
+    fragments:
+    - string_key: orders:9000
+  name: orders:9000
+  route_configuration_name: orders:grpc
+- '@type': type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
+  name: access/orders
+  typed_config:
+    '@type': type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBAC
+    rules:
+      policies:
+        allow-0:
+          permissions:
+          - any: true
+          principals:
+          - authenticated:
+              principal_name:
+                exact: spiffe://pentad.example/workload/checkout
+          - and_ids:
+              ids:
+              - authenticated:
+                  principal_name:
+                    safe_regex:
+                      regex: spiffe://pentad\.example/workload/pod/[!-.0-~]+/shop/web
+              - not_id:
+                  authenticated:
+                    principal_name:
+                      exact: spiffe://pentad.example/workload/pod/hz-a/shop/web
+        allow-1:
+          permissions:
+          - and_rules:
+              rules:
+              - or_rules:
+                  rules:
+                  - url_path:
+                      path:
+                        exact: /orders
+                  - url_path:
+                      path:
+                        prefix: /orders/
+              - or_rules:
+                  rules:
+                  - header:
+                      name: :method
+                      string_match:
+                        exact: GET
+              - header:
+                  name: :path
+                  string_match:
+                    safe_regex:
+                      regex: (?:[!$&-:=@-Z_a-z~]|%(?:[46-9a-fA-F]|2[0-46-9a-dA-D]|3[0-9aAc-fC-F]|5[0-9abd-fABD-F]))*(?:\?[!-~]*)?
+              - not_rule:
+                  or_rules:
+                    rules:
+                    - header:
+                        name: x-http-method-override
+                        present_match: true
+                    - header:
+                        name: x-http-method
+                        present_match: true
+                    - header:
+                        name: x-method-override
+                        present_match: true
+                    - header:
+                        name: x-original-url
+                        present_match: true
+                    - header:
+                        name: x-rewrite-url
+                        present_match: true
+                    - header:
+                        name: :path
+                        string_match:
+                          safe_regex:
+                            regex: '[!-~]*[?&;](?:[_.]method=|[\w.]*%(?:2[eE]|5[fF]|6|74))[!-~]*'
+          principals:
+          - authenticated:
+              principal_name:
+                prefix: spiffe://pentad.example/workload/audit/
+        allow-2:
+          permissions:
+          - and_rules:
+              rules:
+              - or_rules:
+                  rules:
+                  - url_path:
+                      path:
+                        exact: /grpc.health.v1.Health
+                  - url_path:
+                      path:
+                        prefix: /grpc.health.v1.Health/
+              - header:
+                  name: :path
+                  string_match:
+                    safe_regex:
+                      regex: (?:[!$&-:=@-Z_a-z~]|%(?:[46-9a-fA-F]|2[0-46-9a-dA-D]|3[0-9aAc-fC-F]|5[0-9abd-fABD-F]))*(?:\?[!-~]*)?
+              - not_rule:
+                  or_rules:
+                    rules:
+                    - header:
+                        name: x-http-method-override
+                        present_match: true
+                    - header:
+                        name: x-http-method
+                        present_match: true
+                    - header:
+                        name: x-method-override
+                        present_match: true
+                    - header:
+                        name: x-original-url
+                        present_match: true
+                    - header:
+                        name: x-rewrite-url
+                        present_match: true
+          principals:
+          - any: true
+    rules_stat_prefix: access.
+    shadow_rules_stat_prefix: access.
+- '@type': type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig
+  name: access/stock
+  typed_config:
+    '@type': type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBAC
+    rules:
+      action: DENY
+      policies:
+        no-rules:
+          permissions:
+          - any: true
+          principals:
+          - any: true
