@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
+
+	"pentad.dev/pentad/crds/v1alpha1"
 )
 
 // A resource whose content depends on the policy of its service has a second record in the feed: its bare form, for data planes that
@@ -51,6 +53,9 @@ func bareForms(before, now rendering, v View) ([]Resource, error) {
 	gamma, gammaErr := gammaVersion(now.service)
 	s := *now.service
 	s.Policy, s.Routes = nil, nil
+	if now.service.Policy.MutualTLS() {
+		s.Policy = &v1alpha1.ServicePolicySpec{Access: now.service.Policy.Access}
+	}
 	bareClusters, clustersErr := clusters(&s, now.pools, v)
 	bareRoutes, _, routesErr := routes(&s, now.cells, now.pools, v)
 	if err := errors.Join(policyErr, gammaErr, clustersErr, routesErr); err != nil {

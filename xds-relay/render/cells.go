@@ -25,11 +25,11 @@ func cellName(service string, p *modelpb.Port, cell string) string {
 	return pool{}.cluster(destination{service, p, cell})
 }
 
-// inCell returns the part of a service in a cell. Of the policy, only the split chooses endpoints there.
+// inCell returns the part of a service in a cell. Of the policy, only the split and the access rules choose endpoints there.
 func inCell(s *catalog.Service, cell *catalog.Cell) *catalog.Service {
 	part := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters}
 	if s.Policy != nil {
-		part.Policy = &v1alpha1.ServicePolicySpec{Split: s.Policy.Split}
+		part.Policy = &v1alpha1.ServicePolicySpec{Split: s.Policy.Split, Access: s.Policy.Access}
 	}
 	return part
 }

@@ -61,7 +61,7 @@ func (v View) localities(share tiers.Share, priority uint32, state modelpb.Endpo
 			l := byWeight[e.Weight]
 			if l == nil {
 				l = &endpointv3.LocalityLbEndpoints{
-					Locality:    &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m.Name, e.Weight)},
+					Locality:    &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m.Name, e.Weight) + v.tlsMark},
 					Priority:    priority,
 					LbEndpoints: v.gateways(m, to),
 				}

@@ -49,7 +49,7 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	add(ClassEnvoy.String()+" for Dubbo and TCP",
 		ignores(join(", ", unrouted...), when(limits.Calls > 0, "limits.calls"), when(limits.CallsPerSecond > 0, "limits.callsPerSecond")), evenly)
 	add(ClassMOSN.String(), ignores(join(", ", unrouted...), when(policy.Limits != nil, "limits")), evenly)
-	return all
+	return append(all, accessGaps(policy)...)
 }
 
 // when returns a text if a condition holds, and otherwise an empty one.

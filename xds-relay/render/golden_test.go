@@ -82,6 +82,7 @@ func renderScenario(t *testing.T, text []byte) []byte {
 		}
 		resources = append(resources, front...)
 	}
+	resources = append(resources, s.callee(t, w)...)
 	for _, n := range s.OnDemand {
 		r, ok := OnDemand(n.Type, n.Name, s.view())
 		if !ok {

@@ -65,6 +65,7 @@ func (r *relay) bootstrap() []byte {
 	return fmt.Appendf(nil, `{"xds_servers": [{"server_uri": %q, "channel_creds": [{"type": "insecure"}],
 		"server_features": ["xds_v3", "ignore_resource_deletion"]}],
 		"node": {"id": "test", "locality": {"region": "hangzhou", "zone": "hz-a"}},
+		"certificate_providers": {"default": {"plugin_name": "file_watcher", "config": {"ca_certificate_file": "never-read.crt"}}},
 		"server_listener_resource_name_template": "grpc/server?xds.resource.listening_address=%%s"}`, r.address)
 }
 

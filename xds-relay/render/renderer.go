@@ -27,7 +27,8 @@ type Renderer struct {
 	served map[string]rendering
 	failed map[string]Failure
 	// front is 1 more than the catalog's PublicVersion from which the front of gateways was rendered.
-	front uint64
+	front  uint64
+	access accessState
 }
 
 // Services is a catalog, or a snapshot of it.
@@ -71,6 +72,11 @@ func (r *Renderer) Begin(c Services, incarnation uint64, log *feed.Log) (feed.Po
 			whole = append(whole, change(res))
 		}
 	}
+	if complete, ok := c.(*catalog.Catalog); ok { // a snapshot has no access rules: the next Update adds them
+		var rules []feed.Change
+		rules, fresh.access = fresh.renderAccess(complete)
+		whole = append(whole, rules...)
+	}
 	at, err := log.Begin(incarnation, whole)
 	if err != nil {
 		return at, fmt.Errorf("render: %w", err)
@@ -101,11 +107,12 @@ func (r *Renderer) Update(c *catalog.Catalog, changed []string, log *feed.Log) (
 			u.compare(nil, resources) // the feed leaves out what hasn't changed
 		}
 	}
-	at, err := log.Commit(u.changes...)
+	rules, access := r.renderAccess(c)
+	at, err := log.Commit(append(u.changes, rules...)...)
 	if err != nil {
 		return at, fmt.Errorf("render: %w", err)
 	}
-	r.front = front
+	r.front, r.access = front, access
 	for name, now := range u.served {
 		if now.service == nil {
 			delete(r.served, name)

@@ -199,7 +199,7 @@ func TestBadViewsAndNamesAreRefused(t *testing.T) {
 	}
 	for _, name := range []string{"", "x", ServerListenerPrefix, ServerListenerPrefix + "localhost:1",
 		ServerListenerPrefix + "1.2.3.4:0", ServerListenerPrefix + "1.2.3.4", ServerListenerPrefix + "1.2.3.4:99999"} {
-		if r, err := ServerListener(name); err == nil {
+		if r, err := ServerListener(name, nil); err == nil {
 			t.Errorf("%q gives %q", name, r.Name)
 		}
 	}

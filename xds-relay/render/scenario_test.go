@@ -39,6 +39,8 @@ type scenario struct {
 	OnDemand     []Name                                `json:"onDemand"`
 	// Routes contains records of routes. The relay is then in the cluster with the name of the view's center, which has them.
 	Routes []json.RawMessage `json:"routes"`
+	// Revoked lists revoked workloads.
+	Revoked []string `json:"revoked"`
 }
 
 type scenarioView struct {
@@ -49,7 +51,7 @@ type scenarioView struct {
 }
 
 func (s scenario) view() View {
-	v := View{Class: ClassGRPC, Region: s.View.Region, Center: s.View.Center, Cluster: s.View.Center}
+	v := View{Class: ClassGRPC, Region: s.View.Region, Center: s.View.Center, Cluster: s.View.Center, TrustDomain: "pentad.example"}
 	for _, class := range []Class{ClassEnvoy, ClassMOSN, ClassGateway, ClassNetworkGateway} {
 		if s.View.Class == class.String() {
 			v.Class = class

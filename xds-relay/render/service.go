@@ -288,6 +288,9 @@ func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, cell str
 	if err := v.limit(c, s.Policy, state); err != nil {
 		return Resource{}, err
 	}
+	if err := v.secure(c, s); err != nil {
+		return Resource{}, err
+	}
 	return encode(TypeCluster, name, c, Name{TypeEndpoint, name})
 }
 

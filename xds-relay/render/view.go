@@ -56,7 +56,11 @@ type View struct {
 	// Cluster is the cluster to which network gateways lead. For other data planes, it is the relay's cluster if they are in it, and its
 	// routes of the Gateway API apply to them.
 	Cluster string
+	// TrustDomain is the trust domain of the estate, in which access rules name workloads.
+	TrustDomain string
 
+	// tlsMark ends the names of localities while a service with access rules is rendered.
+	tlsMark string
 	// broken is a set of rules that a test breaks on purpose.
 	broken breakage
 }
