@@ -27,6 +27,7 @@ import (
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
 	"pentad.dev/pentad/xds-relay/upstreams"
 )
@@ -88,7 +89,11 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 		return nil, err
 	}
 	reader := discovery.New(discovery.Config{Feeds: r.upstream, Cluster: config.Cluster, Level: r.applyLevel, Log: r.log})
-	if r.pipeline, err = newPipeline(reader, classes(config.Place, config.Cluster), r.log); err != nil {
+	served := classes(config.Place, config.Cluster)
+	for i := range served {
+		served[i].view.TrustDomain = want.TrustDomain
+	}
+	if r.pipeline, err = newPipeline(reader, served, r.log); err != nil {
 		return nil, err
 	}
 	r.cache, err = upstreams.New(upstreams.Config{
@@ -100,6 +105,10 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	metrics.MustRegister(r.cache)
 	r.xds, err = serve.New(serve.Config{
 		Name: config.Name, View: r.pipeline.renditions[0].served(), Choose: r.pipeline.choose, Supplement: r.cache.Supplement,
+		Secret: func(n serve.Node, name string) ([]byte, bool) {
+			secret, ok := render.FileSecret(name, n.Metadata)
+			return secret.Body, ok
+		},
 		GoAway: func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
 	})
 	if err != nil {
