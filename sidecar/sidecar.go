@@ -112,7 +112,9 @@ func (s *Sidecar) serveGRPC() {
 	if len(users) == 0 {
 		users = []uint32{uint32(os.Getuid())}
 	}
-	xds := &streams{relays: s.relays, store: s.store}
+	xds := func(withSecrets bool) *streams {
+		return &streams{relays: s.relays, store: s.store, withSecrets: withSecrets, trustDomain: s.identity.ID().TrustDomain}
+	}
 	s.callers = newCallers(insecure.NewCredentials(), users, s.log)
 	s.socket = grpc.NewServer(append(append(serve.ServerOptions(), s.limit()), identity.ServerOptions(s.callers)...)...)
 	secretv3.RegisterSecretDiscoveryServiceServer(s.socket, s.secrets)
@@ -120,8 +122,8 @@ func (s *Sidecar) serveGRPC() {
 		extproc.RegisterExternalProcessorServer(s.socket, s.writes)
 	}
 	s.loopback = grpc.NewServer(append(serve.ServerOptions(), s.limit())...)
-	serve.RegisterServices(s.socket, socketStreams{xds, s.inbound})
-	serve.RegisterServices(s.loopback, xds)
+	serve.RegisterServices(s.socket, socketStreams{xds(true), s.inbound})
+	serve.RegisterServices(s.loopback, xds(false))
 }
 
 // limit returns the option of a server that refuses streams above maxStreams and maxWrites.

@@ -91,6 +91,14 @@ func (s *store) open(name string) (*program, error) {
 		r, ok := render.Absent(typeURL, name, refusing)
 		return r.Body, ok
 	}
+	// Without an answer for its access rules, an Envoy never finishes its start.
+	view.OnDemand = func(typeURL, name string) ([]byte, bool) {
+		if typeURL != render.TypeFilter {
+			return nil, false
+		}
+		r, ok := render.OnDemand(typeURL, name, refusing)
+		return r.Body, ok
+	}
 	server, err := serve.New(serve.Config{Name: "the sidecar's disk", View: view, Log: s.log})
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -18,15 +19,21 @@ type streams struct {
 	discovery.UnimplementedAggregatedDiscoveryServiceServer
 	relays *relays
 	store  *store
+	// withSecrets says that the same listener serves SDS. trustDomain is the estate's.
+	withSecrets bool
+	trustDomain string
 }
 
 // variant contains what differs between the two variants of the protocol, for requests Q and answers A.
 type variant[Q, A any] struct {
 	open func(discovery.AggregatedDiscoveryServiceClient, context.Context, ...grpc.CallOption) (grpc.BidiStreamingClient[Q, A], error)
 	// begin returns the name of the client's program, and whether the client has resources already, according to its first request.
-	begin   func(*Q) (program string, has bool)
-	request func(*record, *Q) *answer
-	answer  func(*record, *A)
+	begin func(*Q) (program string, has bool)
+	node  func(*Q) *corev3.Node
+	// withoutTLS changes an answer for a client without a certificate.
+	withoutTLS func(answer *A, trustDomain string)
+	request    func(*record, *Q) *answer
+	answer     func(*record, *A)
 	// fromDisk serves a stream from the store.
 	fromDisk func(*serve.Server, grpc.BidiStreamingServer[Q, A]) error
 }
@@ -38,6 +45,7 @@ func (s *streams) StreamAggregatedResources(client grpc.BidiStreamingServer[disc
 		begin: func(q *discovery.DiscoveryRequest) (string, bool) {
 			return serve.Agent(q.GetNode()), q.GetVersionInfo() != ""
 		},
+		node: (*discovery.DiscoveryRequest).GetNode, withoutTLS: withoutTLS,
 		request: (*record).request, answer: (*record).answer, fromDisk: (*serve.Server).StreamAggregatedResources,
 	})
 }
@@ -49,6 +57,7 @@ func (s *streams) DeltaAggregatedResources(client grpc.BidiStreamingServer[disco
 		begin: func(q *discovery.DeltaDiscoveryRequest) (string, bool) {
 			return serve.Agent(q.GetNode()), len(q.GetInitialResourceVersions()) > 0
 		},
+		node: (*discovery.DeltaDiscoveryRequest).GetNode, withoutTLS: withoutTLSDelta,
 		request: (*record).requestDelta, answer: (*record).answerDelta, fromDisk: (*serve.Server).DeltaAggregatedResources,
 	})
 }
@@ -61,6 +70,9 @@ func handle[Q, A any](s *streams, client grpc.BidiStreamingServer[Q, A], v varia
 		return ended(err)
 	}
 	program, has := v.begin(first)
+	if !s.hasCertificate(v.node(first)) {
+		client = changedStream[Q, A]{client, func(answer *A) { v.withoutTLS(answer, s.trustDomain) }}
+	}
 	for {
 		conn, back := s.relays.find(client.Context())
 		if conn != nil {
