@@ -35,8 +35,11 @@ type Config struct {
 	// Certificates are the files of the data plane's identity. With nil, connections use plaintext.
 	Certificates *Certificates
 	// Sidecar is the absolute path of a sidecar's socket, or its loopback address. It replaces Relays and Certificates, which the sidecar
-	// has.
+	// has. A gRPC library can't get them from there, and needs Certificates too for services with access rules.
 	Sidecar string
+	// Access is the service of a gRPC server, or of the application behind an Envoy, that checks its callers by the service's access
+	// rules. It may be empty.
+	Access string
 }
 
 // Certificates are PEM files, which are read again when they change.
@@ -47,7 +50,16 @@ type Certificates struct {
 
 // Validate returns all mistakes, each with the field and its value.
 func (c Config) Validate() error {
-	var errs field.ErrorList
+	errs := c.mistakes()
+	if c.Sidecar != "" && c.Certificates != nil {
+		errs = append(errs, field.Forbidden(field.NewPath("certificates"), "must not be set together with sidecar, which has the certificate"))
+	}
+	return errs.ToAggregate()
+}
+
+// mistakes returns the mistakes that count for every kind of data plane.
+func (c Config) mistakes() field.ErrorList {
+	errs := c.validateAccess()
 	if c.Node == "" {
 		errs = append(errs, field.Required(field.NewPath("node"), "a name unlike that of any other data plane"))
 	}
@@ -65,7 +77,7 @@ func (c Config) Validate() error {
 	}
 	_, serverErrs := c.server()
 	_, fallbackErrs := c.fallback()
-	return slices.Concat(errs, serverErrs, fallbackErrs).ToAggregate()
+	return slices.Concat(errs, serverErrs, fallbackErrs)
 }
 
 // fallback returns the URI of the relays in Fallback, which is empty if there are none.
@@ -93,9 +105,6 @@ func (c Config) server() (string, field.ErrorList) {
 	var errs field.ErrorList
 	if len(c.Relays) > 0 || c.SingleRelay {
 		errs = append(errs, field.Forbidden(field.NewPath("relays"), "must not be set together with sidecar, which connects to the relays"))
-	}
-	if c.Certificates != nil {
-		errs = append(errs, field.Forbidden(field.NewPath("certificates"), "must not be set together with sidecar, which has the certificate"))
 	}
 	if strings.HasPrefix(c.Sidecar, "/") {
 		if len(c.Sidecar) > maxSocketPath {

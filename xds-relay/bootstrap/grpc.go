@@ -3,11 +3,15 @@ package bootstrap
 import (
 	"encoding/json"
 	"fmt"
+	"path"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
 const (
-	// serverListenerTemplate is the name of the Listener that a gRPC server requests. Relays render the Listener from this name.
-	serverListenerTemplate = "grpc/server?xds.resource.listening_address=%s"
+	// The name of the Listener that a gRPC server requests has these parts, with its service between them if it checks its callers. Relays
+	// render the Listener from this name.
+	serverPrefix, serverAddress = "grpc/server", "?xds.resource.listening_address=%s"
 	// provider is the name by which the security settings in resources refer to the files in Config.Certificates.
 	provider = "default"
 	// refreshInterval is how often gRPC checks whether the files have changed. Its own default is 10 minutes.
@@ -16,7 +20,11 @@ const (
 
 // GRPC returns the bootstrap JSON of a gRPC client or server, the same bytes for the same Config.
 func GRPC(c Config) ([]byte, error) {
-	if err := c.Validate(); err != nil {
+	errs := c.mistakes()
+	if c.Access != "" && c.Certificates == nil {
+		errs = append(errs, field.Required(field.NewPath("certificates"), "with access: gRPC reads the server's certificate from files, also beside a sidecar"))
+	}
+	if err := errs.ToAggregate(); err != nil {
 		return nil, fmt.Errorf("bootstrap: %w", err)
 	}
 	uri, _ := c.server()
@@ -28,11 +36,15 @@ func GRPC(c Config) ([]byte, error) {
 		}},
 		Node: grpcNode{ID: c.Node, Cluster: c.Workload, Locality: grpcLocality{Region: c.Region, Zone: c.Center}},
 
-		ServerListenerResourceNameTemplate: serverListenerTemplate,
+		ServerListenerResourceNameTemplate: path.Join(serverPrefix, c.Access) + serverAddress,
 	}
 	if t := c.Certificates; t != nil {
 		files := &grpcFiles{Certificate: t.Certificate, Key: t.Key, CA: t.CA, RefreshInterval: refreshInterval}
-		file.XDSServers[0].ChannelCreds = []grpcPlugin{{Type: "tls", Config: files}}
+		if c.Sidecar == "" {
+			file.XDSServers[0].ChannelCreds = []grpcPlugin{{Type: "tls", Config: files}}
+		} else {
+			file.Node.Metadata = tree{"pentad.dev": tree{"certificates": t.files()}}
+		}
 		file.CertificateProviders = map[string]grpcProvider{provider: {PluginName: "file_watcher", Config: files}}
 	}
 	second := file.XDSServers[0]
@@ -82,6 +94,7 @@ type grpcNode struct {
 	ID       string       `json:"id"`
 	Cluster  string       `json:"cluster,omitempty"`
 	Locality grpcLocality `json:"locality"`
+	Metadata tree         `json:"metadata,omitempty"`
 }
 
 type grpcLocality struct {

@@ -34,8 +34,10 @@ func TestGolden(t *testing.T) {
 	single.Relays, single.SingleRelay = single.Relays[:1], true
 	socket := config()
 	socket.Relays, socket.Sidecar = nil, "/run/pentad/sidecar.sock"
+	access := socket
+	access.Access, access.Certificates = "orders.shop", tls.Certificates
 	for file, c := range map[string]bootstrap.Config{
-		"sidecar": socket, "plaintext": config(), "tls": tls, "ipv6": ipv6, "name": name, "single": single,
+		"access": access, "sidecar": socket, "plaintext": config(), "tls": tls, "ipv6": ipv6, "name": name, "single": single,
 	} {
 		t.Run(file, func(t *testing.T) {
 			got, err := bootstrap.GRPC(c)
@@ -91,7 +93,9 @@ func TestBadConfigIsRefusedWithFieldAndValue(t *testing.T) {
 		"a sidecar for everybody": {func(c *bootstrap.Config) { c.Relays, c.Sidecar = nil, "10.0.0.1:1" }, []string{"sidecar", "loopback"}},
 		"sidecar and relays": {func(c *bootstrap.Config) {
 			c.Sidecar, c.Certificates = "/run/s", &bootstrap.Certificates{Certificate: "a", Key: "b", CA: "c"}
-		}, []string{"relays: Forbidden", "certificates: Forbidden"}},
+		}, []string{"relays: Forbidden"}},
+		"access without certificates": {func(c *bootstrap.Config) { c.Access = "orders" }, []string{"certificates", "Required", "with access"}},
+		"access of no service":        {func(c *bootstrap.Config) { c.Access = "a%s" }, []string{"access", `"a%s"`, "name of a service"}},
 		"half certificates": {func(c *bootstrap.Config) { c.Certificates = &bootstrap.Certificates{Certificate: "c"} },
 			[]string{"certificates.key", "certificates.ca", "Required"}},
 	} {

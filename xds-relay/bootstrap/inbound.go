@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxInbound limits the guarded ports of one Envoy.
+	// maxInbound limits the inbound ports of one Envoy.
 	maxInbound = 16
 	// maxWrite is the largest body of a write, in bytes.
 	maxWrite = 16 << 20
@@ -20,7 +20,7 @@ const (
 	guardMetadata = "pentad.dev.guard"
 )
 
-// inbound is a guarded port: Envoy listens at public, and the application at private.
+// inbound is a port of the application: Envoy listens at public, and the application at private.
 type inbound struct{ public, private netip.AddrPort }
 
 // name is the name of the listener's routes and cluster. The sidecar takes the application's address from it.
@@ -32,8 +32,16 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 	if len(c.Inbound) > maxInbound {
 		return nil, field.ErrorList{field.TooMany(path, len(c.Inbound), maxInbound)}
 	}
-	if len(c.Inbound) > 0 && !strings.HasPrefix(c.Sidecar, "/") {
-		errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar, "must be the path of a sidecar's socket: it decides on the writes to inbound"))
+	switch socket := strings.HasPrefix(c.Sidecar, "/"); {
+	case len(c.Inbound) == 0 && (c.Access != "" || c.NoGuard):
+		errs = append(errs, field.Required(path, "with access or no-guard: the ports at which Envoy takes calls for the application"))
+	case c.NoGuard && c.Access == "":
+		errs = append(errs, field.Required(field.NewPath("access"), "with no-guard: otherwise Envoy would check nothing"))
+	case c.NoGuard && !socket && c.Certificates == nil:
+		errs = append(errs, field.Required(field.NewPath("certificates"), "with access, or the path of a sidecar's socket: Envoy shows a certificate to callers"))
+	case len(c.Inbound) > 0 && !c.NoGuard && !socket:
+		errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar,
+			"must be the path of a sidecar's socket: it decides on the writes to inbound; a service without units uses access with no-guard"))
 	}
 	for i, text := range c.Inbound {
 		from, to, _ := strings.Cut(text, "=")
@@ -56,12 +64,15 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 	return all, errs
 }
 
-// guardedResources returns the static resources of an Envoy with guarded ports.
+// guardedResources returns the static resources of an Envoy with inbound ports.
 func (c EnvoyConfig) guardedResources(ports []inbound) tree {
-	clusters := []tree{c.relays(), localCluster(guardCluster, c.Sidecar, tree{"explicit_http_config": tree{"http2_protocol_options": tree{}}})}
+	clusters := []tree{c.relays()}
+	if !c.NoGuard {
+		clusters = append(clusters, localCluster(guardCluster, c.Sidecar, tree{"explicit_http_config": tree{"http2_protocol_options": tree{}}}))
+	}
 	var listeners []tree
 	for _, in := range ports {
-		listeners = append(listeners, in.listener())
+		listeners = append(listeners, c.listener(in))
 		clusters = append(clusters, localCluster(in.name(), in.private.String(), tree{
 			"use_downstream_protocol_config": tree{"http_protocol_options": tree{}, "http2_protocol_options": tree{}},
 		}))
@@ -79,25 +90,61 @@ func localCluster(name, address string, protocol tree) tree {
 	}
 }
 
-// listener follows rule 9 of ownership.
-func (in inbound) listener() tree {
-	routes := relaysService()
-	routes[0]["initial_metadata"] = []tree{{"key": "pentad-inbound", "value": "true"}} // the sidecar answers by itself
-	manager := extension("http", "filters.network.http_connection_manager.v3.HttpConnectionManager", tree{
-		"stat_prefix": fmt.Sprintf("inbound_%d", in.public.Port()),
-		"rds": tree{"route_config_name": in.name(), "config_source": tree{
-			"resource_api_version": "V3", "initial_fetch_timeout": "0s",
-			"api_config_source": tree{"api_type": "GRPC", "transport_api_version": "V3", "grpc_services": routes},
-		}},
+// listener returns the listener of an inbound port.
+func (c EnvoyConfig) listener(in inbound) tree {
+	manager := in.guarded
+	if c.NoGuard {
+		manager = in.unguarded
+	}
+	listener := tree{"name": in.name(), "address": socket(in.public.String()), "filter_chains": []tree{{"filters": []tree{httpManager(manager())}}}}
+	if c.Access != "" {
+		listener["listener_filters"] = []tree{extension("tls", "filters.listener.tls_inspector.v3.TlsInspector", tree{})}
+		listener["continue_on_listener_filters_timeout"] = true // a caller may connect long before its first request
+		listener["filter_chains"] = c.checkedChains(manager)
+	}
+	return listener
+}
+
+func httpManager(config tree) tree {
+	return extension("http", "filters.network.http_connection_manager.v3.HttpConnectionManager", config)
+}
+
+// manager returns what the connection managers of all inbound ports have.
+func (in inbound) manager() tree {
+	return tree{
+		"stat_prefix":    fmt.Sprintf("inbound_%d", in.public.Port()),
 		"normalize_path": true, "merge_slashes": true, "request_headers_timeout": "30s",
 		// Some servers read x_pentad_shard as x-pentad-shard.
 		"common_http_protocol_options": tree{"headers_with_underscores_action": "DROP_HEADER"},
 		"http2_protocol_options":       tree{"allow_connect": true},
-		"upgrade_configs":              []tree{{"upgrade_type": "websocket", "enabled": false}},
-		"http_filters":                 guardFilters(),
-		"local_reply_config":           tree{"mappers": []tree{unanswered()}},
-	})
-	return tree{"name": in.name(), "address": socket(in.public.String()), "filter_chains": []tree{{"filters": []tree{manager}}}}
+	}
+}
+
+// guarded returns a connection manager that follows rule 9 of ownership.
+func (in inbound) guarded() tree {
+	routes := relaysService()
+	routes[0]["initial_metadata"] = []tree{{"key": "pentad-inbound", "value": "true"}} // the sidecar answers by itself
+	manager := in.manager()
+	manager["rds"] = tree{"route_config_name": in.name(), "config_source": tree{
+		"resource_api_version": "V3", "initial_fetch_timeout": "0s",
+		"api_config_source": tree{"api_type": "GRPC", "transport_api_version": "V3", "grpc_services": routes},
+	}}
+	manager["upgrade_configs"] = []tree{{"upgrade_type": "websocket", "enabled": false}}
+	manager["http_filters"] = guardFilters()
+	manager["local_reply_config"] = tree{"mappers": []tree{unanswered()}}
+	return manager
+}
+
+// unguarded returns a connection manager that passes every request on. Only callers limit how long a call takes.
+func (in inbound) unguarded() tree {
+	manager := in.manager()
+	manager["route_config"] = tree{"virtual_hosts": []tree{{"name": in.name(), "domains": []string{"*"}, "routes": []tree{{
+		"match": tree{"prefix": ""}, "route": tree{"cluster": in.name(), "timeout": "0s", "idle_timeout": "0s"},
+	}}}}}
+	manager["upgrade_configs"] = []tree{{"upgrade_type": "websocket"}}
+	manager["http_filters"] = []tree{extension("router", "filters.http.router.v3.Router", tree{})}
+	manager["local_reply_config"] = tree{"mappers": []tree{}}
+	return manager
 }
 
 // guardFilters returns the filters for writes. render.Inbound refers to their names.
@@ -115,12 +162,9 @@ func guardFilters() []tree {
 				{"exact": "x-pentad-shard"}, {"exact": "content-type"}, {"exact": ":status"}, {"exact": "content-length"}, {"exact": "grpc-status"},
 			}}},
 		}),
-		extension("pentad.admitted", "filters.http.rbac.v3.RBAC", tree{"rules": tree{"action": "ALLOW", "policies": tree{"admitted": tree{
-			"principals": []tree{{"any": true}},
-			"permissions": []tree{{"sourced_metadata": tree{"metadata_matcher": tree{
-				"filter": guardMetadata, "path": []tree{{"key": "admitted"}}, "value": tree{"bool_match": true},
-			}}}},
-		}}}}),
+		extension("pentad.admitted", rbac, denying("undecided", tree{"not_rule": tree{"sourced_metadata": tree{"metadata_matcher": tree{
+			"filter": guardMetadata, "path": []tree{{"key": "admitted"}}, "value": tree{"bool_match": true},
+		}}}})),
 		// An application may pass on the refusal of another service. Callers would take it for this guard's, and repeat the write.
 		extension("router", "filters.http.router.v3.Router", tree{"upstream_http_filters": []tree{
 			extension("pentad.applied", "filters.http.header_mutation.v3.HeaderMutation", tree{"mutations": tree{
@@ -133,12 +177,25 @@ func guardFilters() []tree {
 
 // unanswered replaces the 403 for writes on which the sidecar has not decided. With 503, callers' proxies avoid this instance.
 func unanswered() tree {
+	return refusal("undecided", 503, "NO_PERMIT", "the sidecar of this instance doesn't answer")
+}
+
+// rbac is the kind of the filters that refuse requests.
+const rbac = "filters.http.rbac.v3.RBAC"
+
+// denying returns the configuration of a filter that refuses some requests by a policy with this name.
+func denying(policy string, requests tree) tree {
+	return tree{"rules": tree{"action": "DENY", "policies": tree{policy: tree{"principals": []tree{{"any": true}}, "permissions": []tree{requests}}}}}
+}
+
+// refusal replaces Envoy's answer to the requests that a policy has refused. The policy none stands for those that no policy allows.
+func refusal(policy string, status int, reason, why string) tree {
 	return tree{
 		"filter": tree{"extension_filter": extension("envoy.access_loggers.extension_filters.cel", "access_loggers.filters.cel.v3.ExpressionFilter",
-			tree{"expression": "response.code_details.startsWith('rbac_access_denied')"})},
-		"status_code":    503,
-		"headers_to_add": []tree{{"header": tree{"key": "x-pentad-reason", "value": "NO_PERMIT"}}},
-		"body":           tree{"inline_string": "refused: NO_PERMIT: the sidecar of this instance doesn't answer; the request was not applied"},
+			tree{"expression": "response.code_details == 'rbac_access_denied_matched_policy[" + policy + "]'"})},
+		"status_code":    status,
+		"headers_to_add": []tree{{"header": tree{"key": "x-pentad-reason", "value": reason}}},
+		"body":           tree{"inline_string": "refused: " + reason + ": " + why + "; the request was not applied"},
 	}
 }
 
