@@ -26,6 +26,8 @@ type EnvoyConfig struct {
 	// Inbound lists the ports of the application that the sidecar guards, in the form 0.0.0.0:8080=127.0.0.1:8081: where Envoy listens for
 	// callers, and where the application listens.
 	Inbound []string
+	// NoGuard says that the sidecar doesn't guard the writes to Inbound, because the service has no units or its own guard.
+	NoGuard bool
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
 	Secrets   string
 	Telemetry Telemetry
@@ -64,7 +66,7 @@ func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 		node["cluster"] = c.Workload
 	}
 	ads := tree{"ads": tree{}, "resource_api_version": "V3"}
-	return tree{
+	file := tree{
 		"node":  node,
 		"admin": tree{"address": socket(c.Admin)},
 		"dynamic_resources": tree{
@@ -76,6 +78,8 @@ func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 		},
 		"static_resources": tree{"clusters": append([]tree{c.relays()}, clusters...)},
 	}
+	c.allowCalls(file, metadata)
+	return file
 }
 
 // relaysService returns the gRPC service from which Envoy gets resources.
@@ -182,23 +186,18 @@ func (c EnvoyConfig) relays() tree {
 // tls returns the settings with which Envoy shows its certificate, and accepts only relays. It checks their SPIFFE ids, not their host
 // names, so relays can have any address.
 func (c EnvoyConfig) tls() tree {
-	file := func(name string) tree {
-		return tree{"name": name, "sds_config": tree{
-			"resource_api_version": "V3", "path_config_source": tree{"path": c.secretFile(name)},
-		}}
-	}
 	return tree{
 		"@type": "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext",
 		"common_tls_context": tree{
 			"alpn_protocols": []string{"h2"},
 			// By default, Envoy as a client stops at TLS 1.2.
 			"tls_params":                         tree{"tls_minimum_protocol_version": "TLSv1_3", "tls_maximum_protocol_version": "TLSv1_3"},
-			"tls_certificate_sds_secret_configs": []tree{file(certificateSecret)},
+			"tls_certificate_sds_secret_configs": []tree{c.secret(certificateSecret)},
 			"combined_validation_context": tree{
 				"default_validation_context": tree{"match_typed_subject_alt_names": []tree{{
 					"san_type": "URI", "matcher": tree{"safe_regex": tree{"regex": "spiffe://[^/]+/relay/.+"}},
 				}}},
-				"validation_context_sds_secret_config": file(authoritiesSecret),
+				"validation_context_sds_secret_config": c.secret(authoritiesSecret),
 			},
 		},
 	}

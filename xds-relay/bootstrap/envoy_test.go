@@ -24,8 +24,10 @@ func TestEnvoyGolden(t *testing.T) {
 	name.Relays, name.Workload = []string{"relays.hz-a.example:15010"}, ""
 	beside := envoyConfig()
 	beside.Relays, beside.Sidecar = nil, "/run/pentad/sidecar.sock"
+	access := beside
+	access.Inbound, access.Access, access.NoGuard = []string{"0.0.0.0:8080=127.0.0.1:8081"}, "orders", true
 	for folder, c := range map[string]bootstrap.EnvoyConfig{
-		"envoy-tls": tls, "envoy-relative": relative, "envoy-name": name, "envoy-sidecar": beside,
+		"envoy-tls": tls, "envoy-relative": relative, "envoy-name": name, "envoy-sidecar": beside, "envoy-access": access,
 	} {
 		t.Run(folder, func(t *testing.T) {
 			text, files, err := bootstrap.Envoy(c)
@@ -52,6 +54,14 @@ func TestABadEnvoyConfigIsRefusedWithFieldAndValue(t *testing.T) {
 		"listen for everybody":  {func(c *bootstrap.EnvoyConfig) { c.Listen = "0.0.0.0:15001" }, []string{"listen", "0.0.0.0:15001", "loopback"}},
 		"admin for everybody":   {func(c *bootstrap.EnvoyConfig) { c.Admin = "10.0.0.1:15000" }, []string{"admin", "10.0.0.1:15000", "loopback"}},
 		"one address for both":  {func(c *bootstrap.EnvoyConfig) { c.Admin = c.Listen }, []string{"admin", "Duplicate"}},
+		"access without a port": {func(c *bootstrap.EnvoyConfig) { c.Access = "orders" }, []string{"inbound", "Required"}},
+		"nothing to check":      {func(c *bootstrap.EnvoyConfig) { c.Inbound, c.NoGuard = []string{"0.0.0.0:1=127.0.0.1:2"}, true }, []string{"access", "Required"}},
+		"no certificate to show": {func(c *bootstrap.EnvoyConfig) {
+			c.Inbound, c.NoGuard, c.Access = []string{"0.0.0.0:1=127.0.0.1:2"}, true, "orders"
+		}, []string{"certificates", "Required"}},
+		"sidecar and certificates": {func(c *bootstrap.EnvoyConfig) {
+			c.Relays, c.Sidecar, c.Certificates = nil, "/run/s", &bootstrap.Certificates{Certificate: "a", Key: "b", CA: "c"}
+		}, []string{"certificates: Forbidden"}},
 		"no port":               {tcp("ledger:postgres"), []string{"tcp[0]", "ledger:postgres", "15432=ledger:postgres"}},
 		"port's number":         {tcp("15432=ledger"), []string{"tcp[0]", "15432=ledger", "name of its port"}},
 		"bad name":              {tcp("1=a_b:c"), []string{"tcp[0]", "a_b"}},
