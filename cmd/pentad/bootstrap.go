@@ -36,7 +36,10 @@ with the package xds-relay/bootstrap/ipv4. A host name that resolves to all rela
 that C-core can use with certificates. "pentad certs issue relay" prints the name that the relays of a cluster share.
 
 Beside a "pentad sidecar", --sidecar /run/pentad/sidecar.sock replaces relays and certificates. Node and older versions of
-C-core need that. Java needs the sidecar's loopback port instead: --sidecar 127.0.0.1:15010.`,
+C-core need that. Java needs the sidecar's loopback port instead: --sidecar 127.0.0.1:15010.
+
+To call a service whose policy has spec.access, a program needs --cert, --key and --ca also beside a sidecar, and the xDS
+credentials of its library. A server with --access SERVICE checks its callers by that policy, and refuses every call without it.`,
 		Args: exactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if certificates != (bootstrap.Certificates{}) {
@@ -51,6 +54,7 @@ C-core need that. Java needs the sidecar's loopback port instead: --sidecar 127.
 		},
 	}
 	addBootstrapFlags(cmd, &config, &certificates)
+	cmd.Flags().StringVar(&config.Access, "access", "", "the `service` of a server that checks its callers by the service's access rules")
 	cmd.Flags().StringArrayVar(&config.Fallback, "fallback", nil, "the `host:port` of a relay in another center, for the time in which none in --relay answers; may be repeated")
 	return cmd
 }
@@ -89,6 +93,9 @@ With --inbound 0.0.0.0:8080=127.0.0.1:8081 and --sidecar, Envoy also stands in f
 and passes on only the writes that the sidecar's guard admits. This works for HTTP and gRPC. Units that take writes over other
 protocols need a Store with holdsPermit.
 
+With --inbound and --access SERVICE, Envoy passes on only the calls that spec.access in the service's policy allows, and refuses
+every call without it. For a service without units, add --no-guard.
+
 With certificates, the command also writes two small files, certificate.json and authorities.json, into the folder in --secrets. They
 make Envoy read certificates again that were replaced. Relative paths begin in the folder in which Envoy starts.`,
 		Args: exactArgs(),
@@ -109,7 +116,9 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringVar(&config.Listen, "listen", "127.0.0.1:15001", "the loopback `address` at which applications call services")
 	flags.StringArrayVar(&config.TCP, "tcp", nil, "`PORT=SERVICE:PORT-NAME` for a service over plain TCP; may be repeated")
 	flags.StringArrayVar(&config.Dubbo, "dubbo", nil, "`PORT=SERVICE:PORT-NAME` for a service over Dubbo; may be repeated")
-	flags.StringArrayVar(&config.Inbound, "inbound", nil, "`PUBLIC=PRIVATE`: the addresses of Envoy and the application for a guarded port; may be repeated")
+	flags.StringArrayVar(&config.Inbound, "inbound", nil, "`PUBLIC=PRIVATE`: the addresses of Envoy and the application for a port of the application; may be repeated")
+	flags.StringVar(&config.Access, "access", "", "the `service` whose access rules apply at the ports in --inbound")
+	flags.BoolVar(&config.NoGuard, "no-guard", false, "with --access: don't ask a sidecar about writes, for a service without units or with its own guard")
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")
 	return cmd

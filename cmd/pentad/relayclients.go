@@ -150,6 +150,9 @@ func typeName(url string) string {
 	if url == serve.GenericRouteType {
 		return "dubbo routes"
 	}
+	if url == serve.FilterType {
+		return "access rules"
+	}
 	for _, c := range typeColumns {
 		if c.url == url {
 			return strings.ToLower(c.title)
