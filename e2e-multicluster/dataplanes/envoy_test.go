@@ -25,6 +25,8 @@ type envoy struct {
 	// egress is where applications call services, and admin the admin page.
 	name, egress, admin string
 	process             *os.Process
+	// stderr is the file with its standard error.
+	stderr string
 }
 
 // protocols are the two forms of xDS, by the name that Envoy has for them.
@@ -41,6 +43,12 @@ func startEnvoy(t testing.TB, name, egress, admin, protocol string, config []byt
 		t.Fatal(err)
 	}
 	cmd := exec.Command(executable(t, "PENTAD_ENVOY"), "--config-path", file, "--log-path", log, "--disable-hot-restart", "--concurrency", "1")
+	stderr, err := os.Create(filepath.Join(folder, "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stderr.Close()
+	cmd.Stderr = stderr
 	ended, err := launch(cmd)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +60,7 @@ func startEnvoy(t testing.TB, name, egress, admin, protocol string, config []byt
 			t.Logf("the log of %s ends with (%v):\n%s", name, err, text[max(0, len(text)-4000):])
 		}
 	})
-	e := &envoy{t: t, name: name, egress: egress, admin: admin, process: cmd.Process}
+	e := &envoy{t: t, name: name, egress: egress, admin: admin, process: cmd.Process, stderr: stderr.Name()}
 	until(t, name+" starts", func() error {
 		select {
 		case <-ended:

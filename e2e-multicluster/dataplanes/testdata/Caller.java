@@ -6,6 +6,7 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.MetadataUtils;
+import io.grpc.xds.XdsChannelCredentials;
 import java.util.HashMap;
 import java.util.Scanner;
 import java.util.concurrent.TimeUnit;
@@ -14,6 +15,9 @@ import java.util.concurrent.atomic.AtomicReference;
 /** Makes a call for each line "SERVICE SHARD" of the input. It prints "0 INSTANCE", or the status code and the message. */
 public class Caller {
   static ManagedChannel connect(String service) {
+    if (System.getenv("XDS_CREDENTIALS") != null) {
+      return Grpc.newChannelBuilder("xds:///" + service, XdsChannelCredentials.create(InsecureChannelCredentials.create())).build();
+    }
     var channel = Grpc.newChannelBuilder("xds:///" + service, InsecureChannelCredentials.create()).build();
     return channel;
   }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	xdscreds "google.golang.org/grpc/credentials/xds"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -26,7 +28,7 @@ func main() {
 			return
 		}
 		if conns[service] == nil {
-			conn, err := grpc.NewClient("xds:///"+service, grpc.WithTransportCredentials(insecure.NewCredentials()))
+			conn, err := connect(service)
 			if err != nil {
 				log.Fatal(err)
 			}
@@ -36,6 +38,18 @@ func main() {
 			fmt.Printf("%d %q\n", status.Code(err), err)
 		}
 	}
+}
+
+func connect(service string) (*grpc.ClientConn, error) {
+	if os.Getenv("XDS_CREDENTIALS") == "" {
+		conn, err := grpc.NewClient("xds:///"+service, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		return conn, err
+	}
+	credentials, err := xdscreds.NewClientCredentials(xdscreds.ClientOptions{FallbackCreds: insecure.NewCredentials()})
+	if err != nil {
+		return nil, err
+	}
+	return grpc.NewClient("xds:///"+service, grpc.WithTransportCredentials(credentials))
 }
 
 func call(conn *grpc.ClientConn, shard string) (err error) {

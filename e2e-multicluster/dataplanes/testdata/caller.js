@@ -9,6 +9,10 @@ const HealthClient = grpc.makeGenericClientConstructor({
 const request = Buffer.alloc(0);
 
 function connect(service) {
+  if (process.env.XDS_CREDENTIALS) {
+    const {XdsChannelCredentials} = require('@grpc/grpc-js-xds');
+    return new HealthClient('xds:///' + service, new XdsChannelCredentials(grpc.credentials.createInsecure()));
+  }
   const client = new HealthClient('xds:///' + service, grpc.credentials.createInsecure());
   return client;
 }
