@@ -8,7 +8,7 @@ import (
 
 // writeRejected lists the policies that data planes have rejected.
 func writeRejected(out io.Writer, all []page) {
-	title := "\nrejected policies: calls go on in the policy's order of failover, without its other settings. Correct the ServicePolicy, " +
+	title := "\nrejected policies: calls go on in the policy's order of failover and with its access rules, without its other settings. Correct the ServicePolicy, " +
 		"or upgrade the data planes and then change the policy:\n"
 	for _, p := range all {
 		if p.relay == nil || p.err != nil {

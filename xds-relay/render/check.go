@@ -67,7 +67,7 @@ func CheckMatch(path *field.Path, m v1alpha1.RouteMatch) (errs field.ErrorList) 
 	check := func(path *field.Path, expression string) {
 		if size := ProgramSize(expression); size > maxProgram {
 			errs = append(errs, field.Invalid(path.Child("regex"), expression, fmt.Sprintf(
-				"is too complex for Envoy, whose limit is %d instructions: use + in place of counts such as {32}, ASCII in classes, or several routes", maxProgram)))
+				"is too complex for Envoy, whose default limit is %d instructions: use + in place of counts such as {32}, ASCII in classes, or several routes", maxProgram)))
 		}
 	}
 	if m.Path != nil {
