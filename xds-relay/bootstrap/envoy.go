@@ -77,6 +77,9 @@ func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 			"lds_config": ads, "cds_config": ads,
 		},
 		"static_resources": tree{"clusters": append([]tree{c.relays()}, clusters...)},
+		// By default, Envoy goes through the statistics of all clusters every 5 s. With 10,000 services, changes then wait for half a second.
+		"stats_flush_on_admin":  true,
+		"deferred_stat_options": tree{"enable_deferred_creation_stats": true},
 	}
 	c.allowCalls(file, metadata)
 	return file

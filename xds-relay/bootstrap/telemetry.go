@@ -98,6 +98,7 @@ func (c EnvoyConfig) addTelemetry(file tree) {
 	add("clusters", admin)
 	add("listeners", metricsListener(netip.MustParseAddrPort(c.Telemetry.Metrics)))
 	file["stats_eviction_interval"] = "3600s"
+	delete(file, "stats_flush_on_admin") // Envoy drops unused series only when its timer flushes
 	file["stats_config"] = tree{"histogram_bucket_settings": []tree{{
 		"match":   tree{"prefix": telemetry.Scope + "."},
 		"buckets": []int{1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000},
