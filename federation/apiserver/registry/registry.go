@@ -191,7 +191,7 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 // warnings returns the warnings for an object that is stored nevertheless.
 func (r references) warnings(ctx context.Context, object, old v1alpha1.Object) []string {
 	var services []string
-	if _, names := object.(*v1alpha1.ServicePolicy); names && r.services != nil {
+	if _, names := object.(*v1alpha1.ServicePolicy); names && old == nil && r.services != nil { // the service never changes
 		services = r.services()
 	}
 	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old))
