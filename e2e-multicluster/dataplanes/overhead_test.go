@@ -170,7 +170,7 @@ func eightUnits(b *testing.B, class render.Class, at netip.AddrPort) *feed.Log {
 		users.Overrides = append(users.Overrides, v1alpha1.KeyOverride{Key: fmt.Sprint(i)})
 	}
 	resources, err := render.Service(orders, render.View{Class: class, Region: "hangzhou", Center: center})
-	front, frontErr := render.Front([]catalog.Public{{Service: "orders", Gateway: public, Unitization: "users", Spec: users}})
+	front, frontErr := render.Front([]catalog.Public{{Service: "orders", Policy: orders.Policy, Unitization: "users", Spec: users}})
 	if class == render.ClassGateway {
 		resources = append(resources, front...)
 	}

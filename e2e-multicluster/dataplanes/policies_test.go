@@ -58,7 +58,7 @@ func TestPoliciesOfTheManualDoWhatItSays(t *testing.T) {
 			until(t, step.example+": "+w.name, func() error { return step.check(w) })
 		}
 		if step.example == "Lanes 1" {
-			f.expectLanesAtTheGateway()
+			f.checkGateway()
 		}
 	}
 	if len(all) > 0 {
@@ -288,8 +288,8 @@ func (w way) ejects() error {
 	return nil
 }
 
-// expectLanesAtTheGateway starts a gateway behind a load balancer, which states the address of each caller.
-func (f *fleet) expectLanesAtTheGateway() {
+// checkGateway starts a gateway behind a load balancer, which states the address of each caller. It ends with another policy.
+func (f *fleet) checkGateway() {
 	free := freeAddresses(f.T, 2)
 	config := f.printBootstrap("gateway", "gateway", append(f.directly(f.site.Relays(center)...), "--plaintext", "--proxies", "1",
 		"--listen", free[0], "--admin", free[1], "--secrets", f.TempDir())...)
@@ -303,6 +303,14 @@ func (f *fleet) expectLanesAtTheGateway() {
 			until(f.T, "a request from "+caller, func() error { return w.reaches(want, "/", header, "blue", "x-forwarded-for", caller) })
 		}
 	}
+	f.applyPolicies(ordersPolicy("gateway: {hosts: [" + publicHost + "], port: http}, timeouts: {request: 30s}, limits: {callsPerSecond: 1, burst: 5}"))
+	until(f.T, "the gateway passes the timeout on", func() error {
+		if got, seen := w.call("/", "x-pentad-timeout-ms", "1"); len(seen) != 1 || seen[0].header.Get("x-pentad-timeout-ms") != "30000" {
+			return fmt.Errorf("got %s with %v", got, seen)
+		}
+		return nil
+	})
+	until(f.T, "the gateway limits the rate", w.limitsRate)
 }
 
 // expectCondition waits until a condition of the policy of orders is False, with a text in its message.

@@ -10,7 +10,8 @@ import (
 // Public is a service that requests from outside may reach. Its parts are immutable and shared.
 type Public struct {
 	Service string
-	Gateway *v1alpha1.GatewayRoutes
+	// Policy has a Gateway.
+	Policy *v1alpha1.ServicePolicySpec
 	// Unitization is the name of the Unitization that binds the service, and Spec is its spec. Both are empty for a plain service.
 	Unitization string
 	Spec        *v1alpha1.UnitizationSpec
@@ -20,8 +21,8 @@ type Public struct {
 // requests must not reach another service with a shorter path.
 func (c *Catalog) Public() (all []Public) {
 	for service := range c.intent.policyOf {
-		p := Public{Service: service, Gateway: c.intent.policy(service).Gateway}
-		if p.Gateway == nil {
+		p := Public{Service: service, Policy: c.intent.policy(service)}
+		if p.Policy.Gateway == nil {
 			continue
 		}
 		if bound := c.intent.boundBy[service]; len(bound) > 0 {

@@ -38,15 +38,18 @@ func Front(services []catalog.Public) ([]Resource, error) {
 	for _, s := range services {
 		// The script reads the route's name, and replaces the route. The response is sent only if the script fails.
 		name, filters := s.Service, map[string]*anypb.Any{}
+		if err := enablePolicyFilters(&filters, s.Policy); err != nil {
+			return nil, err
+		}
 		if s.Spec != nil && s.Spec.Key != nil {
 			name, keyed[s.Unitization] = name+" "+s.Unitization, s.Spec
 			if slices.ContainsFunc(s.Spec.KeySources, func(source v1alpha1.KeySource) bool { return source.Claim != "" }) {
 				filters[filterTokens] = verify
 			}
 		}
-		for _, path := range s.Gateway.AllPaths() {
+		for _, path := range s.Policy.Gateway.AllPaths() {
 			r := &routev3.Route{Name: name, Match: below(path), Action: respond(500, ""), TypedPerFilterConfig: filters}
-			for _, host := range s.Gateway.Hosts {
+			for _, host := range s.Policy.Gateway.Hosts {
 				byHost[host] = append(byHost[host], r)
 			}
 		}
@@ -135,11 +138,11 @@ func laneTable(services []catalog.Public) string {
 	var out strings.Builder
 	out.WriteString("local lanes_from = {\n")
 	for _, s := range services {
-		if len(s.Gateway.LanesFrom) == 0 {
+		if len(s.Policy.Gateway.LanesFrom) == 0 {
 			continue
 		}
 		fmt.Fprintf(&out, "[%s] = {", luaString(s.Service))
-		for _, text := range s.Gateway.LanesFrom {
+		for _, text := range s.Policy.Gateway.LanesFrom {
 			if from, err := netip.ParsePrefix(text); err == nil {
 				bits := []byte("6:")
 				if from.Addr().Is4() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	_ "embed"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,8 @@ import (
 	"pentad.dev/pentad/federation/tiers"
 )
 
-// Names of the filters that an Envoy has for policies. They do nothing until a route configures them.
+// Names of the filters that an Envoy has for policies. They are switched off, unless the first route of a request has a
+// configuration for them.
 const (
 	filterRate     = "pentad.rate"
 	filterDeadline = "pentad.deadline"
@@ -42,7 +44,24 @@ func policyFilters() ([]*hcmv3.HttpFilter, error) {
 	deadline, deadlineErr := filter(filterDeadline, &luav3.Lua{
 		SourceCodes: map[string]*corev3.DataSource{filterDeadline: inline(deadlineScript)}, ClearRouteCache: wrapperspb.Bool(false),
 	})
-	return []*hcmv3.HttpFilter{rate, deadline}, errors.Join(rateErr, deadlineErr)
+	if err := errors.Join(rateErr, deadlineErr); err != nil {
+		return nil, err
+	}
+	rate.Disabled, deadline.Disabled = true, true
+	return []*hcmv3.HttpFilter{rate, deadline}, nil
+}
+
+// enablePolicyFilters switches on the filters that a policy needs, for a route of a gateway's front. Envoy chooses the filters of a
+// request before the front has chosen the service's own route.
+func enablePolicyFilters(configs *map[string]*anypb.Any, policy *v1alpha1.ServicePolicySpec) (err error) {
+	on := &routev3.FilterConfig{Config: &anypb.Any{}}
+	if policy.Limits != nil && policy.Limits.CallsPerSecond > 0 {
+		err = configure(configs, filterRate, on)
+	}
+	if policy.Timeouts != nil && policy.Timeouts.Request != nil || slices.ContainsFunc(policy.Routes, func(r v1alpha1.Route) bool { return r.Timeout != nil }) {
+		err = errors.Join(err, configure(configs, filterDeadline, on))
+	}
+	return err
 }
 
 // proxyPolicy adds the rate limit to the routes of a port, and lets those with a timeout pass it on. gRPC clients do the latter by themselves.

@@ -323,11 +323,13 @@ resources:
                   key: x-pentad-service
                   value: '%REQ(:authority)%'
         http_filters:
-        - name: pentad.rate
+        - disabled: true
+          name: pentad.rate
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
             stat_prefix: rate
-        - name: pentad.deadline
+        - disabled: true
+          name: pentad.deadline
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
             clear_route_cache: false
