@@ -169,7 +169,7 @@ func (f *refiner) targets(to destination, r rule) (all []*routev3.WeightedCluste
 }
 
 // nameInAdvance adds a route that takes no calls, but names every pool of the policy. grpc-go uses new routes before its balancer knows their
-// clusters, and fails the calls in between. With this route, changes of weights and of instances name nothing new (rule 1).
+// clusters, and fails the calls in between. With this route, changes of weights and of instances name nothing new (rule 23).
 func (f *refiner) nameInAdvance(host *routev3.VirtualHost) error {
 	pools := f.view.policyPools(f.service)
 	if len(pools) == 0 || len(host.GetRoutes()) == 1 && refuses(host.GetRoutes()[0]) {
