@@ -288,13 +288,9 @@ func (w way) ejects() error {
 	return nil
 }
 
-// checkGateway starts a gateway behind a load balancer, which states the address of each caller. It ends with another policy.
+// checkGateway checks who may choose a lane at a gateway. It ends with another policy.
 func (f *fleet) checkGateway() {
-	free := freeAddresses(f.T, 2)
-	config := f.printBootstrap("gateway", "gateway", append(f.directly(f.site.Relays(center)...), "--plaintext", "--proxies", "1",
-		"--listen", free[0], "--admin", free[1], "--secrets", f.TempDir())...)
-	f.proxies = append(f.proxies, startEnvoy(f.T, "the gateway", free[0], free[1], "delta", config))
-	w := f.overHTTP("the gateway", free[0], publicHost)
+	w := f.throughGateway()
 	for caller, want := range map[string]string{
 		"203.0.113.9": "blue", "2001:db8::1": "blue", "2001:db8:1:2:3:4:5:6": "blue",
 		"203.0.112.9": usualInHangzhou, "2001:db9::1": usualInHangzhou, "cb00:7100::1": usualInHangzhou, "203.0.113.9, 192.0.2.1": usualInHangzhou,
@@ -331,8 +327,8 @@ func (f *fleet) expectCondition(condition, text string) {
 // expectNoRejection checks the counters of the relays, which remember every rejected response.
 func (f *fleet) expectNoRejection() {
 	f.Helper()
-	for i := range f.site.Relays(center) {
-		admin := &envoy{admin: f.site.Admin(dev.RelayName(center, i+1))}
+	for i := range f.site.Relays(f.callersIn) {
+		admin := &envoy{admin: f.site.Admin(dev.RelayName(f.callersIn, i+1))}
 		text, err := admin.page("/metrics")
 		f.must(err)
 		found := false
@@ -411,4 +407,57 @@ func TestPoliciesChangeUnderCallsOfEveryLanguage(t *testing.T) {
 	if !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), "spec.routes[0].match.path.regex") {
 		t.Errorf("a policy that Envoy would reject: got %v", err)
 	}
+}
+
+// The callers are in sh-a, and reach hz-a only through its network gateway.
+func TestPoliciesAndLanesApplyInAnotherNetworkAndWithinACell(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t)
+	f.callersIn = "sh-a"
+	f.separate(f.networkGateway("network gateway"))
+	ways := append(f.ways(), f.throughGateway())
+	const fields = `gateway: {hosts: [` + publicHost + `], port: http, lanesFrom: [127.0.0.0/8]}, failover: [{centers: [hz-a]}],
+		routes: [{match: {headers: [{name: x-beta}]}, split: [{version: v2}]}], `
+	check := func(call ...string) {
+		for _, w := range ways {
+			until(t, w.name, func() error {
+				return errors.Join(
+					w.divides(map[string]int{"hz-beta": 50, "hz-1": 25, "hz-2": 25}, anyMethod, call...),
+					w.reaches("hz-beta", anyMethod, append(call, "x-beta", "1")...),
+					w.reaches("blue", anyMethod, append(call, v1alpha1.HeaderLane, "blue")...))
+			})
+		}
+	}
+	f.applyPolicies(ordersPolicy(fields + "split: [{version: v1, weight: 1}, {version: v2, weight: 1}]"))
+	check()
+
+	unit := func(name, center string, from, to int32) v1alpha1.Unit {
+		return v1alpha1.Unit{Name: name, Shards: []v1alpha1.ShardRange{{From: from, To: to}}, Cells: []v1alpha1.Cell{{Center: center}}}
+	}
+	_, err := f.operator.Unitizations().Create(f.ctx, &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: v1alpha1.UnitizationSpec{
+		Shards: 10, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyLastDigits}, Guard: true,
+		Units: []v1alpha1.Unit{unit("rz01", "hz-a", 0, 4), unit("rz02", "sh-a", 5, 9)}, Services: []v1alpha1.ServiceBinding{{Name: "orders"}},
+	}}, metav1.CreateOptions{})
+	f.must(err)
+	// The cell in sh-a has neither v2 nor the lane, and its calls stay there.
+	for _, w := range ways {
+		until(t, w.name, func() error {
+			return w.reaches("sh-1 sh-2", anyMethod, "x-user-id", "7", "x-pentad-shard", "7", "x-beta", "1", v1alpha1.HeaderLane, "blue")
+		})
+	}
+	check("x-user-id", "1", "x-pentad-shard", "1")
+
+	f.applyPolicies(ordersPolicy(fields + "split: [{version: v1, weight: 1}, {version: v2, weight: 1}], hashHeader: x-session"))
+	until(t, "the gateway keeps each session with one instance", func() (err error) {
+		for session := range 10 {
+			call := []string{"x-user-id", "1", "x-session", strconv.Itoa(session)}
+			first, _ := ways[3].call(anyMethod, call...)
+			if !strings.HasPrefix(first, "hz-") {
+				return fmt.Errorf("got %s", first)
+			}
+			err = errors.Join(err, ways[3].reaches(first, anyMethod, call...))
+		}
+		return err
+	})
+	f.expectNoRejection()
 }

@@ -157,7 +157,7 @@ func (f *fleet) newID() string { return strconv.FormatInt(f.calls.Add(1), 10) }
 
 // ways starts an Envoy and a gRPC client.
 func (f *fleet) ways() []way {
-	relays := f.site.Relays(center)
+	relays := f.site.Relays(f.callersIn)
 	free := freeAddresses(f.T, 2)
 	config := f.printBootstrap("envoy", "envoy", append(f.directly(relays...), "--listen", free[0], "--admin", free[1], "--secrets", f.TempDir())...)
 	f.proxies = append(f.proxies, startEnvoy(f.T, "Envoy", free[0], free[1], "delta", config))
@@ -168,6 +168,15 @@ func (f *fleet) ways() []way {
 		f.overGRPC("gRPC through Envoy", free[0], grpc.WithAuthority("orders:9002")),
 		f.overGRPC("gRPC library", "xds:///orders:9002", grpc.WithResolvers(resolver)),
 	}
+}
+
+// throughGateway starts a public gateway behind a load balancer, which states the address of each caller.
+func (f *fleet) throughGateway() way {
+	free := freeAddresses(f.T, 2)
+	config := f.printBootstrap("gateway", "gateway", append(f.directly(f.site.Relays(f.callersIn)...), "--plaintext", "--proxies", "1",
+		"--listen", free[0], "--admin", free[1], "--secrets", f.TempDir())...)
+	f.proxies = append(f.proxies, startEnvoy(f.T, "the gateway", free[0], free[1], "delta", config))
+	return f.overHTTP("the gateway", free[0], publicHost)
 }
 
 func (f *fleet) overHTTP(name, address, host string) way {
