@@ -20,6 +20,12 @@ need nslookup bind9-dnsutils
 
 folder=${PENTAD_E2E_DEPS:-${XDG_CACHE_HOME:-$HOME/.cache}/pentad/e2e}
 mkdir -p "$folder"
+# Go would build both again for other flags, or after its cache was cleaned. Neither module imports Pentad, so their own files decide.
+sources=$({ go env GOVERSION GOARCH && cat ./*.go go.{mod,sum} ../../conformance/{*.go,go.mod,go.sum}; } | cksum)
+if [ -e "$folder/parts" ] && [ -e "$folder/conformance" ] && [ "$(cat "$folder/sources" 2>/dev/null)" = "$sources" ]; then
+	exit 0
+fi
+rm -f "$folder/sources"
 all=$(go list -deps . | wc -l)
 [ -e "$folder/parts" ] || echo "building the software of Kubernetes clusters, $all packages: 10 to 30 minutes from an empty cache"
 
@@ -43,3 +49,4 @@ progress() {
 go build -v -buildvcs=false -ldflags='-s -w' -o "$folder/parts" . 2>&1 | progress
 cd ../../conformance
 go test -c -v -buildvcs=false -ldflags='-s -w' -o "$folder/conformance" . 2>&1 | progress
+echo "$sources" >"$folder/sources"
