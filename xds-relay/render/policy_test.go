@@ -144,7 +144,7 @@ func TestOutlierDetectionLeavesEachCenterAnInstance(t *testing.T) {
 	suite.SingleThreaded(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		w, total := newWorld(t), 0
-		sizes := rapid.SliceOfN(rapid.IntRange(2, 30), 1, len(places)).Draw(rt, "instances")
+		sizes := rapid.SliceOfN(rapid.SampledFrom([]int{2, 3, 4, 7, 60, 120}), 1, len(places)).Draw(rt, "instances")
 		for i, n := range sizes {
 			w.export("orders", export{Cluster: places[i].center, Endpoints: hosts(i, n, "")})
 			total += n

@@ -113,8 +113,8 @@ func durationOr(d *metav1.Duration, otherwise time.Duration) time.Duration {
 }
 
 // ejectable returns the percentage of endpoints that is at most half of those in the smallest center, because a data plane has one limit for
-// all centers. One endpoint may always be ejected. The percentage changes in steps of a half, because Envoy replaces the connections of a
-// cluster that has changed.
+// all centers. If it is 0, Envoy still ejects one endpoint. The percentage changes in steps of a half, because Envoy replaces the connections
+// of a cluster that has changed.
 func ejectable(arranged [][]tiers.Share, state modelpb.EndpointState) uint32 {
 	total, byCenter := 0, map[string]int{}
 	for _, share := range slices.Concat(arranged...) {
@@ -138,7 +138,7 @@ func ejectable(arranged [][]tiers.Share, state modelpb.EndpointState) uint32 {
 		}
 	}
 	percent := 50
-	for percent > 1 && percent*total > 50*smallest {
+	for percent*total > 50*smallest {
 		percent /= 2
 	}
 	return uint32(percent)
