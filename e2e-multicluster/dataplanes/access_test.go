@@ -263,7 +263,7 @@ func (s *checkedShop) checkServers() {
 	}
 	s.register()
 	for _, p := range s.allowed {
-		// The policy of ledger was written last, so the relay has that of stock by then.
+		// The test wrote stock's policy before ledger's. So once ledger's policy applies, the relay has both.
 		s.becomes(p.node+" accepts every workload as ledger", p.name, p.to("ledger"))
 		s.becomes(p.node+" refuses orders as stock", "Unavailable", p.to("stock"))
 	}

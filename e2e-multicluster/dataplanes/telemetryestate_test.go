@@ -32,8 +32,8 @@ import (
 //
 //	hz-b: gateway ──► hz-a: network gateway ──► inbound ──► orders ──► egress ──► web
 //
-// orders has units, of which only rz01 has an instance. cart has units too, and its instances refuse as guards do. web and the gRPC
-// service pay have none, and answer as the path says.
+// The services orders and cart have units. For orders, only the unit rz01 has an instance. The instances of cart refuse calls the way a
+// guard does. The services web (HTTP) and pay (gRPC) have no units, and the path of a request selects their response.
 type observed struct {
 	*shop
 	collector *collector

@@ -107,7 +107,8 @@ func addedHeaders(c *modelpb.HeaderChanges) (all []*corev3.HeaderValueOption) {
 	return all
 }
 
-// redirect returns a redirect of the calls for a port. The new URL has the port of the redirect, or else that of its scheme, or else the same.
+// redirect converts a redirect filter. called is the port that the caller used. The new URL gets the filter's port. If the filter sets only
+// a scheme, the URL gets the scheme's default port. If it sets neither, the URL keeps the called port.
 func redirect(r *modelpb.RouteRedirect, called uint32) *routev3.RedirectAction {
 	action := &routev3.RedirectAction{HostRedirect: r.GetHostname(), ResponseCode: map[uint32]routev3.RedirectAction_RedirectResponseCode{
 		301: routev3.RedirectAction_MOVED_PERMANENTLY, 302: routev3.RedirectAction_FOUND, 303: routev3.RedirectAction_SEE_OTHER,

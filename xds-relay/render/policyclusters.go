@@ -112,9 +112,9 @@ func durationOr(d *metav1.Duration, otherwise time.Duration) time.Duration {
 	return d.Duration
 }
 
-// ejectable returns the percentage of endpoints that is at most half of those in the smallest center, because a data plane has one limit for
-// all centers. If it is 0, Envoy still ejects one endpoint. The percentage changes in steps of a half, because Envoy replaces the connections
-// of a cluster that has changed.
+// ejectable returns the percentage of all endpoints that outlier detection may eject. A data plane has one limit for all centers, so the
+// limit covers at most half of the smallest center. At 0, Envoy still ejects one endpoint. The result is 50, 25, 12, 6, 3, 1 or 0. It must
+// change rarely, because Envoy replaces a cluster's connections when the cluster changes.
 func ejectable(arranged [][]tiers.Share, state modelpb.EndpointState) uint32 {
 	total, byCenter := 0, map[string]int{}
 	for _, share := range slices.Concat(arranged...) {

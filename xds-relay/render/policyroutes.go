@@ -26,9 +26,9 @@ const maxRefined = 2048
 // rule says what happens to the calls that it matches. The zero value changes nothing.
 type rule struct {
 	v1alpha1.Route
-	// otherwise is the policy's split. It applies if no subset of the route's own can take calls.
+	// otherwise is the policy's split. It applies if the route has no split, or if none of its subsets can take calls.
 	otherwise []v1alpha1.Subset
-	// weights are those of centers.
+	// weights has the weight of each center.
 	weights map[string]int32
 	// hashHeader chooses the endpoint.
 	hashHeader string
@@ -70,7 +70,7 @@ type refiner struct {
 	service *catalog.Service
 	port    *modelpb.Port
 	pools   pools
-	// retries is what a proxy repeats without a policy. It is nil for gRPC clients.
+	// retries is Envoy's retry policy for a service that declares no retries. It is nil for gRPC clients.
 	retries *routev3.RetryPolicy
 	// reduced says what was left out, because there would be too many routes.
 	reduced string
