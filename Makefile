@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-mosn bench bench-xds bench-envoy bench-policy bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo drill-sale drill-stores dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-registries e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated clean check-go
 
 help: ## show this list
@@ -47,6 +47,13 @@ image: check-go ## build a container image for Kubernetes clusters, as an OCI ar
 demo: build ## run a drill: five centers under traffic, a region that dies, and a report with a verdict
 	@$(PENTAD) drill $(DRILLFLAGS)
 
+drill-sale: build ## run the drill of a sale: a TrafficShift through a bad release, an overload and the death of a region
+	@$(PENTAD) drill --story sale $(DRILLFLAGS)
+
+drill-stores: build ## run the drills with real databases, PostgreSQL and then MariaDB (SHORT=1: three minutes together)
+	@bash -c '. tools/need.sh; need postgresql sh -c "ls /usr/lib/postgresql/*/bin/postgres"; need mariadb-server mariadb-install-db'
+	@for story in postgres mariadb; do $(PENTAD) drill --story $$story --data $(DATA)/$$story $(if $(SHORT),--short) $(DRILLFLAGS) || exit; done
+
 dev: build ## run a whole estate on this machine, until Ctrl-C
 	@$(PENTAD) dev --data $(DATA)
 
@@ -68,7 +75,7 @@ planted: check-go ## run only the searches for planted bugs
 
 bench: check-go ## run the benchmarks; the results are ratios to a named peer or a lower bound, measured in the same run
 	@$(GO) test -run '^$$' -bench . -benchtime 1s -timeout 60m ./...
-	@$(MAKE) --no-print-directory bench-envoy bench-policy bench-etcd
+	@$(MAKE) --no-print-directory bench-envoy bench-policy bench-load bench-etcd
 
 bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plane, and beside faulty clients (RUN=name selects)
 	@$(GO) test -vet=off -run '^$$' -bench '$(or $(RUN),.)' -benchtime 1x -timeout 30m ./xds-relay/serve/load
@@ -76,8 +83,17 @@ bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plan
 bench-envoy: build ## compare requests through Pentad's listeners with a plain route of the same Envoy
 	@tools/e2e-dataplanes.sh -run '^$$' -bench Overhead -benchtime 20000x
 
-bench-policy: build ## measure how long a change of a policy takes to reach real data planes, with 10,000 services present
+bench-policy: build ## measure how long a change of a policy or a step of a shift takes to reach real data planes, with 10,000 services present
 	@tools/e2e-dataplanes.sh -run '^$$' -bench PolicyChange -benchtime 300x
+	@tools/e2e-dataplanes.sh -run '^$$' -bench ShiftStep -benchtime 100x
+
+bench-load: build ## measure what the load reports of 10,000 data planes cost a relay, beside a bare gRPC server
+	@tools/e2e-dataplanes.sh -run '^$$' -bench LoadReports -benchtime 1x
+
+bench-dns: check-go ## compare answers a second and their latency with CoreDNS (COREDNS=path: with that program)
+	@[ -n "$(COREDNS)" ] || tools/e2e-deps.sh
+	@COREDNS="$(or $(COREDNS),$${PENTAD_E2E_DEPS:-$${XDG_CACHE_HOME:-$$HOME/.cache}/pentad/e2e}/programs/coredns)" \
+		$(GO) test -vet=off -run '^$$' -bench BesideCoreDNS -benchtime 8x ./agents/dns
 
 BENCHFLAGS ?=
 bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, built from its module (BENCHFLAGS=-h lists flags)
@@ -92,8 +108,10 @@ RELEASED ?=
 e2e-versions: build ## test rolling upgrades under load from the released build (RELEASED=COMMIT: from another one); e2e includes it
 	@PENTAD_BINARY=$(abspath $(PENTAD)) PENTAD_RELEASED="$(RELEASED)" $(GO) test -tags e2e -count 1 -v -timeout 30m ./e2e-multicluster/versions
 
-e2e-deps: check-go ## the software of Kubernetes clusters, for e2e-clusters: built once into the user's cache folder, in 10 to 30 minutes
+e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of registries and stores (ALL=1: also those that CI leaves out), installed once; without micromamba, in 10 to 30 minutes
 	@tools/e2e-deps.sh
+	@ALL="$(ALL)" tools/e2e-registries.sh deps
+	@ALL="$(ALL)" tools/e2e-stores.sh deps
 
 e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy PENTAD_BINARY=$(abspath $(PENTAD)) \
@@ -102,6 +120,12 @@ e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and
 
 e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages while endpoints, relays and servers come and go (RUN=name: only those tests)
 	@RUN="$(RUN)" tools/e2e-dataplanes.sh
+
+e2e-registries: check-go ## test the adapters with real servers of Redis, ZooKeeper and etcd (ALL=1: also Consul, Nacos and Eureka; RUN=name: only those tests)
+	@ALL="$(ALL)" RUN="$(RUN)" tools/e2e-registries.sh
+
+e2e-stores: check-go ## test the drivers of stores with real servers of PostgreSQL, MariaDB and etcd (ALL=1: also Patroni; RUN=name: only those tests)
+	@ALL="$(ALL)" RUN="$(RUN)" tools/e2e-stores.sh
 
 e2e-mosn: build ## build MOSN from its module, and test HTTP, gRPC, TCP, Dubbo and SOFARPC through it; soak includes it
 	@tools/e2e-mosn.sh
@@ -123,8 +147,8 @@ sim-planted: check-go ## plant bugs, and measure how long the simulation takes t
 	@PENTAD_SIM_PLANTED='$(RULE)' PENTAD_SIM_KEEP=$(abspath $(BIN))/sim $(BIN)/sim-planted.test -test.timeout 0 -test.run '^TestPlanted'
 
 PLANTS ?= .*
-drill-planted: build ## run drills with faults in the sample's stores, which the verdict must find (PLANTS: a pattern for their names)
-	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -count=1 -timeout 60m -run 'EachPlantedFaultIsFound/($(PLANTS))$$' ./dev/drill
+drill-planted: build ## run drills with planted faults, which the verdict must find (PLANTS: a pattern for their names)
+	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -count=1 -timeout 60m -run 'EachPlantedFaultIsFound/^($(PLANTS))$$' ./dev/drill
 
 # Tests that call suite.Soak have a long form. The other commands are longer runs of steps in CI.
 SOAKING = $(shell grep -rlw --include='*_test.go' 'suite.Soak' . | xargs -n 1 dirname | sort -u)
@@ -135,7 +159,8 @@ soak: build ## run many hours of tests before a release: long explorations, simu
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory fuzz FUZZTIME=10m
 	@$(MAKE) --no-print-directory e2e
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters e2e-dataplanes
-	@$(MAKE) --no-print-directory e2e-mosn
+	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-registries e2e-stores ALL=1
+	@$(MAKE) --no-print-directory e2e-mosn drill-stores
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy $(MAKE) --no-print-directory drill-planted
 
 lint: check-go ## run gofmt, vet and staticcheck, and check the import walls

@@ -6,7 +6,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"pentad.dev/pentad/agents/dns"
+	"pentad.dev/pentad/agents/httpapi"
 	"pentad.dev/pentad/agents/kubernetes"
+	"pentad.dev/pentad/agents/queries"
+	"pentad.dev/pentad/agents/registries"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/federation/model"
@@ -25,6 +29,10 @@ type Config struct {
 	Certificates identity.Files `json:"certificates,omitzero"`
 	// Join makes the agent get its certificate from the servers. It replaces Certificates.
 	Join *join.Config `json:"join,omitempty"`
+	// DNS is required with Listen.DNS.
+	DNS *dns.Settings `json:"dns,omitempty"`
+	// HTTP says who may use Listen.Socket, and which services callers may register there and at Listen.HTTP.
+	HTTP httpapi.Settings `json:"http,omitzero"`
 	// Kubernetes is set if the agent runs for a Kubernetes cluster.
 	Kubernetes *kubernetes.Config `json:"kubernetes,omitempty"`
 	// Servers are all federation servers. The agent publishes to one of them: a server in its center if possible, or else in its
@@ -32,8 +40,17 @@ type Config struct {
 	Servers []Server `json:"servers"`
 	// Relays are the relays of the cluster. The agent publishes to each of them.
 	Relays []Relay `json:"relays,omitempty"`
-	// Sources are the registries of the cluster.
-	Sources []Source `json:"sources"`
+	// Sources are the registries that this file configures. Registry objects add others.
+	Sources []Source `json:"sources,omitempty"`
+	// Registries has the credentials and the allowed addresses for Registry objects.
+	Registries *registries.Settings `json:"registries,omitempty"`
+	// RegistriesFile names a file with the fields of Registries. It may appear or change while the agent runs.
+	RegistriesFile string `json:"registriesFile,omitempty"`
+	// Prometheus answers the queries in the checks of TrafficShifts. Without it and PrometheusFile, the agent runs no queries.
+	Prometheus *queries.Config `json:"prometheus,omitempty"`
+	// PrometheusFile names a file with the fields of Prometheus. The agent reads it each time it runs the queries, and runs none while
+	// the file doesn't exist.
+	PrometheusFile string `json:"prometheusFile,omitempty"`
 }
 
 // Listen are the agent's addresses, host:port.
@@ -44,6 +61,15 @@ type Listen struct {
 	GRPC string `json:"grpc,omitempty"`
 	// Pods is where pods of a Kubernetes cluster get their certificates. Empty: they get none.
 	Pods string `json:"pods,omitempty"`
+	// ExternalMetrics is where kube-apiserver reads the planned load for autoscalers. The agent's Service must have the same port. Empty:
+	// the agent doesn't serve that API.
+	ExternalMetrics string `json:"externalMetrics,omitempty"`
+	// DNS is where the agent answers DNS queries, over UDP and TCP. It may be empty.
+	DNS string `json:"dns,omitempty"`
+	// HTTP is where programs with a workload certificate look services up and register instances. It may be empty.
+	HTTP string `json:"http,omitempty"`
+	// Socket is the absolute path of a Unix socket, at which programs of this machine do the same. It may be empty.
+	Socket string `json:"socket,omitempty"`
 }
 
 // Server is a federation server.
@@ -68,6 +94,7 @@ func (c *Config) Validate() error {
 		process.Address("listen.admin", c.Listen.Admin),
 		c.Join.Validate(c.Certificates),
 		c.Kubernetes.Validate(),
+		c.validateLookups(),
 	}
 	if c.Listen.GRPC != "" {
 		errs = append(errs, process.Address("listen.grpc", c.Listen.GRPC))
@@ -76,6 +103,28 @@ func (c *Config) Validate() error {
 		errs = append(errs, process.Address("listen.pods", c.Listen.Pods))
 		if c.Kubernetes == nil {
 			errs = append(errs, errors.New("listen.pods: needs the section kubernetes: only a Kubernetes cluster has pods"))
+		}
+	}
+	if c.Listen.ExternalMetrics != "" {
+		errs = append(errs, process.Address("listen.externalMetrics", c.Listen.ExternalMetrics))
+		if c.Listen.Pods == "" {
+			errs = append(errs, errors.New("listen.externalMetrics: needs listen.pods, by which a replica finds the active one"))
+		}
+	}
+	if c.Prometheus != nil {
+		if err := c.Prometheus.Validate(); err != nil {
+			errs = append(errs, fmt.Errorf("prometheus: %w", err))
+		}
+		if c.PrometheusFile != "" {
+			errs = append(errs, fmt.Errorf("prometheusFile: %q can't be combined with the section prometheus: remove one of them", c.PrometheusFile))
+		}
+	}
+	if c.Registries != nil {
+		if err := c.Registries.Validate(); err != nil {
+			errs = append(errs, fmt.Errorf("registries: %w", err))
+		}
+		if c.RegistriesFile != "" {
+			errs = append(errs, fmt.Errorf("registriesFile: %q can't be combined with the section registries: remove one of them", c.RegistriesFile))
 		}
 	}
 	if len(c.Servers) == 0 {
@@ -98,9 +147,6 @@ func (c *Config) Validate() error {
 }
 
 func (c *Config) validateSources() error {
-	if len(c.Sources) == 0 {
-		return errors.New("sources: must name at least one source")
-	}
 	var errs []error
 	sources := names{model.ReportsSource: true} // the agent's own feed
 	for i, s := range c.Sources {

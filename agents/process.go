@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"pentad.dev/pentad/agents/agent"
+	"pentad.dev/pentad/agents/autoscaling"
 	"pentad.dev/pentad/agents/exports"
 	"pentad.dev/pentad/agents/gatewayapi"
 	"pentad.dev/pentad/agents/imports"
@@ -15,14 +16,16 @@ import (
 	"pentad.dev/pentad/agents/istio"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/agents/mcs"
+	"pentad.dev/pentad/agents/mirror"
 	"pentad.dev/pentad/agents/orders"
 	"pentad.dev/pentad/agents/permits"
 	"pentad.dev/pentad/agents/pods"
+	"pentad.dev/pentad/agents/registries"
+	"pentad.dev/pentad/agents/shifts"
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
-	"pentad.dev/pentad/federation/identity/revocation"
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
@@ -36,6 +39,8 @@ const (
 	adminListener = "admin"
 	grpcListener  = "grpc"
 	podsListener  = "pods"
+
+	externalMetricsListener = "externalMetrics"
 )
 
 // Process is one agent process.
@@ -48,6 +53,13 @@ type Process struct {
 	admin     process.Admin
 	agent     *agent.Agent
 	intent    *intent.Follower
+	mirror    *mirror.Mirror
+	shifts    *shifts.Running
+	reporter  *shifts.Reporter
+	lookups   lookups
+	revoked   revocations
+	// registries runs the Registries that name the cluster.
+	registries *registries.Manager
 	// replica is nil in a cluster of VMs.
 	replica *Replica
 	// exports are those of other clusters; nil in a cluster of VMs.
@@ -60,7 +72,10 @@ type Process struct {
 	// pods and authorities are nil if pods get no certificates here.
 	pods        *pods.Service
 	authorities *kubernetes.Authorities
-	cut         *cut.Cut
+	// apiService is nil in a cluster of VMs. externalMetrics is nil if the agent doesn't serve that API.
+	apiService      *kubernetes.APIService
+	externalMetrics *autoscaling.API
+	cut             *cut.Cut
 }
 
 // New locks the data folder and opens the listeners. Run releases them when it returns. If New fails, it releases them itself. The
@@ -97,7 +112,10 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if config.Listen.Pods != "" {
 		addresses[podsListener] = config.Listen.Pods
 	}
-	if p.listeners, err = process.Listen(addresses); err != nil {
+	if config.Listen.ExternalMetrics != "" {
+		addresses[externalMetricsListener] = config.Listen.ExternalMetrics
+	}
+	if err := p.listen(addresses); err != nil {
 		return nil, err
 	}
 	metrics := process.NewMetrics()
@@ -135,12 +153,17 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if p.agent, err = p.newAgent(metrics); err != nil {
 		return nil, err
 	}
+	p.addMirror()
+	p.addLookups(metrics)
+	if err := p.addRegistries(); err != nil {
+		return nil, err
+	}
+	p.addShifts(metrics)
 	if replica != nil {
 		p.imports = imports.New(imports.Config{
 			Cluster: config.Cluster, From: tiers.From{Region: config.Region, Center: config.Center}, Connection: replica.connection,
 			Sinks:  []imports.Sink{mcs.NewSink(replica.connection), istio.NewSink(replica.connection)},
-			Intent: p.intent, Servers: p.servers(process.Spread), Own: p.agent.Feeds(), OwnReady: p.agent.Ready,
-			Active: replica.lease.Confirmed, Dial: p.cut.Dialer(), Log: p.log,
+			Intent: p.intent, Catalog: p.mirror, OwnReady: p.agent.Ready, Active: replica.lease.Confirmed, Log: p.log,
 		})
 	}
 	p.admin = process.Admin{
@@ -152,7 +175,10 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 // addStores creates the parts that drive the cluster's members of stores and grant them permits.
 func (p *Process) addStores(metrics prometheus.Registerer) (err error) {
 	p.orders, err = orders.New(orders.Config{
-		Cluster: p.config.Cluster, Intent: p.intent, Dial: p.cut.Dialer(), Log: p.log,
+		Cluster: p.config.Cluster, Intent: p.intent, Identity: p.identity, Servers: p.servers(process.Nearest), Dial: p.cut.Dialer(), Log: p.log,
+		ReportFindings: func(store string, findings *modelpb.StoreFindings) error {
+			return p.agent.ReportFindings(store, findings)
+		},
 		Report: func(store string, report *modelpb.StoreReport) error { return p.agent.ReportStore(store, report) },
 	})
 	if err != nil {
@@ -171,6 +197,7 @@ func (p *Process) addStores(metrics prometheus.Registerer) (err error) {
 
 func (p *Process) newAgent(metrics prometheus.Registerer) (*agent.Agent, error) {
 	sources := map[string]source.Source{}
+	p.addInstances(sources)
 	for _, s := range p.config.Sources {
 		if reads, ok := s.Settings.(*kubernetes.Settings); ok {
 			reads.Connection, reads.Others = p.replica.connection, p.exports
@@ -190,7 +217,7 @@ func (p *Process) newAgent(metrics prometheus.Registerer) (*agent.Agent, error) 
 		}
 	}
 	config := agent.Config{
-		Cluster: p.config.Cluster, Center: p.config.Center, DataDir: p.config.DataDir, Sources: sources, Intent: p.intent,
+		Cluster: p.config.Cluster, Center: p.config.Center, DataDir: p.config.DataDir, Sources: sources, Registries: true, Intent: p.intent,
 		Servers: p.servers(process.Nearest), Relays: p.relays(), Dialer: p.cut.Dialer(), Log: p.log, Metrics: metrics,
 	}
 	if lease := p.replica.holds(); lease != nil {
@@ -230,6 +257,10 @@ type Status struct {
 	// Stores and Permits are nil in a cluster without stores.
 	Stores  *orders.Status  `json:"stores,omitempty"`
 	Permits *permits.Status `json:"permits,omitempty"`
+	// Catalog is nil while no part of the agent reads the catalog.
+	Catalog *mirror.Status `json:"catalog,omitempty"`
+	// Registries are the states of the Registries that name the cluster.
+	Registries map[string]registries.Status `json:"registries,omitempty"`
 	// Imports is nil in a cluster of VMs.
 	Imports *imports.Status `json:"imports,omitempty"`
 	// Certificate is nil if the servers did not sign the certificate.
@@ -238,6 +269,8 @@ type Status struct {
 
 func (p *Process) status() any {
 	s := Status{Place: p.config.Place, Version: process.Version(), Status: p.agent.Status(), Certificate: p.renewal.Status()}
+	s.Catalog = p.mirror.Status()
+	s.Registries = p.registries.Status()
 	if p.orders != nil {
 		stores, held := p.orders.Status(), p.permits.Status()
 		s.Stores, s.Permits = &stores, &held
@@ -258,15 +291,21 @@ func (p *Process) Run(ctx context.Context) error {
 	group.Go(func() error { return p.renewal.Run(ctx) })
 	group.Go(func() error { return p.admin.Run(ctx) })
 	group.Go(func() error { return p.intent.Run(ctx) })
-	group.Go(func() error {
-		p.intent.Read(ctx, func(batch feed.Batch) { revocation.Apply(batch, p.identity.Register(), p.log) })
-		return nil
-	})
+	group.Go(func() error { p.intent.Read(ctx, p.revoke); return nil })
 	group.Go(func() error { return p.agent.Run(ctx) })
+	group.Go(func() error { return p.mirror.Run(ctx) })
+	p.lookups.start(ctx, group)
+	group.Go(func() error { return p.registries.Run(ctx) })
+	group.Go(func() error { p.intent.Read(ctx, p.shifts.Apply); return nil })
+	group.Go(func() error { return p.reporter.Run(ctx) })
 	group.Go(func() error { return p.cut.Run(ctx, p.log) })
 	if p.exports != nil {
 		group.Go(func() error { return p.exports.Run(ctx) })
 		group.Go(func() error { return p.imports.Run(ctx) })
+		group.Go(func() error { return p.apiService.Run(ctx) })
+	}
+	if p.externalMetrics != nil {
+		group.Go(func() error { return p.externalMetrics.Run(ctx) })
 	}
 	if p.pods != nil {
 		group.Go(func() error { return p.pods.Run(ctx) })

@@ -233,6 +233,7 @@ func TestAWrongConfigurationNamesItsField(t *testing.T) {
 		{"cluster:", "clsuter: x\ncluster:", `unknown field "clsuter"`},
 		{`admin: "127.0.0.1:7000"`, "admin: x", `listen.admin: "x" is not host:port`},
 		{`admin: "127.0.0.1:7000"`, `admin: "127.0.0.1:7000", grpc: x`, `listen.grpc: "x" is not host:port`},
+		{`admin: "127.0.0.1:7000"`, `admin: "127.0.0.1:7000", externalMetrics: "127.0.0.1:7502"`, "listen.externalMetrics: needs listen.pods"},
 		{"key: b, ", "", "certificates.key"},
 		{`grpc: "127.0.0.1:7001"`, "grpc: x", `servers[0].grpc: "x" is not host:port`},
 		{`grpc: "127.0.0.1:7002"`, "grpc: x", `relays[0].grpc: "x" is not host:port`},
@@ -243,12 +244,14 @@ func TestAWrongConfigurationNamesItsField(t *testing.T) {
 		{", type: file", "", `sources[0].type: "" is not a known type`},
 		{"type: file, path: registry.yaml", "type: kubernetes", `sources[0].type: Invalid value: "kubernetes": needs the section kubernetes`},
 		{"dataDir: data", "dataDir: data\nkubernetes: {name: Agent}", `kubernetes.name: "Agent"`},
+		{"dataDir: data", "dataDir: data\nprometheus: {url: prometheus}", `prometheus: url: "prometheus" must be`},
+		{"dataDir: data", "dataDir: data\nprometheus: {url: 'http://p.invalid'}\nprometheusFile: p.yaml", `prometheusFile: "p.yaml" can't be combined`},
 		{"type: file", "type: 5", "sources[0].type: must be a string"},
 		{"type: file", "type: file, adress: x", "sources[0].adress: unknown field; known fields: path"},
 		{"path: registry.yaml", "path: 5", "sources[0].path: must be a string (in quotes, if it looks like something else), but is given as number"},
 		{", path: registry.yaml", "", "sources[0].path: Required value: must name the registry file"},
 		{"sources: [{name: static, type: file, path: registry.yaml}]", "sources: [static]", "sources: must be a group of fields"},
-		{"sources: [{name: static, type: file, path: registry.yaml}]", "", "sources: must name at least one source"},
+		{"sources: [{name: static, type: file, path: registry.yaml}]", "registries: {allow: [10.0.0.0/8]}", `registries: allow[0]: "10.0.0.0/8"`},
 	} {
 		text := strings.Replace(goodConfig, c.old, c.bad, 1)
 		err := process.ParseConfig("agent.yaml", []byte(text), &Config{})

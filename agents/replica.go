@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 
 	"pentad.dev/pentad/agents/agent"
 	"pentad.dev/pentad/agents/kubernetes"
@@ -37,6 +38,8 @@ type Replica struct {
 	connection *kubernetes.Connection
 	lease      *kubernetes.Lease
 	state      *kubernetes.State
+	// autoscalers lists those of the cluster. It is nil if the agent serves no external metrics.
+	autoscalers func() []*autoscalingv2.HorizontalPodAutoscaler
 }
 
 // NewReplica makes a replica from a configuration with the section kubernetes. It calls nobody.
@@ -54,11 +57,15 @@ func newReplica(config Config, connection *kubernetes.Connection, log *slog.Logg
 	if err != nil {
 		return nil, process.Usagef("dataDir: %w", err)
 	}
-	return &Replica{
+	r := &Replica{
 		config: config, log: log.With("replica", identity), connection: connection,
 		lease: kubernetes.NewLease(connection, *config.Kubernetes, identity, podsAddress(config), log),
 		state: kubernetes.NewState(connection, *config.Kubernetes, config.DataDir, log),
-	}, nil
+	}
+	if config.Listen.ExternalMetrics != "" {
+		r.autoscalers = connection.WatchAutoscalers()
+	}
+	return r, nil
 }
 
 // podsAddress returns where the pods of the cluster reach this replica, or "" if they don't.
@@ -202,11 +209,14 @@ func (r *Replica) enrolled(ctx context.Context, err error) (Config, error) {
 }
 
 // standby opens the admin page of a replica that isn't active. It is ready once it knows the cluster, so that it can take over at once.
-// Pods that ask this replica for a certificate get it from the active one.
+// Pods that ask this replica for a certificate get it from the active one, and kube-apiserver gets external metrics in the same way.
 func (r *Replica) standby(ctx context.Context) (closePage func(), err error) {
 	addresses := map[string]string{adminListener: r.config.Listen.Admin}
 	if r.config.Listen.Pods != "" {
 		addresses[podsListener] = r.config.Listen.Pods
+	}
+	if r.config.Listen.ExternalMetrics != "" {
+		addresses[externalMetricsListener] = r.config.Listen.ExternalMetrics
 	}
 	listeners, err := process.Listen(addresses)
 	if err != nil {
@@ -227,6 +237,10 @@ func (r *Replica) standby(ctx context.Context) (closePage func(), err error) {
 	})
 	if listener := listeners[podsListener]; listener != nil {
 		running.Go(func() { pods.Forwarder{Listener: listener, Active: r.lease.Active, Log: r.log}.Run(ctx) })
+	}
+	if listener := listeners[externalMetricsListener]; listener != nil {
+		forwarder := pods.Forwarder{Listener: listener, Active: r.activeAt(listener), Log: r.log.With("listener", externalMetricsListener)}
+		running.Go(func() { forwarder.Run(ctx) })
 	}
 	return func() { cancel(); running.Wait() }, nil
 }

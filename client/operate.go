@@ -7,6 +7,8 @@ import (
 	"net/url"
 
 	"k8s.io/client-go/rest"
+
+	"pentad.dev/pentad/crds/answers"
 )
 
 // Explanation describes the progress of a switchover.
@@ -17,6 +19,10 @@ type Explanation struct {
 	Details []string `json:"details,omitempty"`
 	// Steps are the steps that would follow if the switchover began now. Empty after it has begun.
 	Steps []SwitchoverStep `json:"steps,omitempty"`
+	// Precheck has the checks of the plan's stores that have keepers. Empty after the switchover has begun.
+	Precheck []answers.StorePrecheck `json:"precheck,omitempty"`
+	// Moves has the measurements of these stores. Empty before the switchover has begun.
+	Moves []answers.StoreMove `json:"moves,omitempty"`
 }
 
 // SwitchoverStep is a step of a switchover that has not begun.

@@ -155,3 +155,13 @@ func (r Resource[T, L]) declaration(object T) ([]byte, error) {
 		"apiVersion": v1alpha1.GroupVersion.String(), "kind": r.kind, "metadata": metadata, "spec": whole.Spec,
 	})
 }
+
+// decide posts a decision to a subresource, and returns the object after it.
+func (r Resource[T, L]) decide(ctx context.Context, name, decision string, body runtime.Object) (T, error) {
+	out := r.newObject()
+	err := r.client.call(ctx, repeatable, func(ctx context.Context, c rest.Interface) error {
+		request := c.Post().Name(name).SubResource(decision).Body(body)
+		return r.into(ctx, request, &metav1.CreateOptions{}, out)
+	})
+	return r.result(out, decision, name, err)
+}

@@ -3,10 +3,6 @@ package client
 import (
 	"context"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/rest"
-
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
@@ -34,7 +30,16 @@ type Switchovers struct {
 // of the plan that the caller has seen. If the plan has changed, the error is a conflict (apierrors.IsConflict). If the switchover
 // can't begin, the error is invalid (apierrors.IsInvalid), with causes. Repeating an approval has no effect.
 func (s Switchovers) Approve(ctx context.Context, name, planHash string) (*v1alpha1.Switchover, error) {
-	approval := &v1alpha1.SwitchoverApproval{PlanHash: planHash}
+	return s.approve(ctx, name, &v1alpha1.SwitchoverApproval{PlanHash: planHash})
+}
+
+// ApproveIgnoringPrecheck is like Approve, but also begins a switchover while a check of one of its stores is red. The server records that
+// in its audit log and in an event.
+func (s Switchovers) ApproveIgnoringPrecheck(ctx context.Context, name, planHash string) (*v1alpha1.Switchover, error) {
+	return s.approve(ctx, name, &v1alpha1.SwitchoverApproval{PlanHash: planHash, IgnorePrecheck: true})
+}
+
+func (s Switchovers) approve(ctx context.Context, name string, approval *v1alpha1.SwitchoverApproval) (*v1alpha1.Switchover, error) {
 	approval.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("SwitchoverApproval"))
 	return s.decide(ctx, name, "approve", approval)
 }
@@ -45,14 +50,4 @@ func (s Switchovers) Abort(ctx context.Context, name, reason string) (*v1alpha1.
 	abort := &v1alpha1.SwitchoverAbort{Reason: reason}
 	abort.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("SwitchoverAbort"))
 	return s.decide(ctx, name, "abort", abort)
-}
-
-func (s Switchovers) decide(ctx context.Context, name, decision string,
-	body runtime.Object) (*v1alpha1.Switchover, error) {
-	out := s.newObject()
-	err := s.client.call(ctx, repeatable, func(ctx context.Context, c rest.Interface) error {
-		request := c.Post().Name(name).SubResource(decision).Body(body)
-		return s.into(ctx, request, &metav1.CreateOptions{}, out)
-	})
-	return s.result(out, decision, name, err)
 }

@@ -25,6 +25,7 @@ const (
 	RoleServer  Role = "server"
 	RoleRelay   Role = "relay"
 	RoleAgent   Role = "agent"
+	RoleKeeper  Role = "keeper" // "pentad store run", with its fuse and its database
 	RoleSample  Role = "sample"
 	RolePython  Role = "python" // an instance of the shop's service
 	RoleSidecar Role = "sidecar"
@@ -35,7 +36,7 @@ const (
 )
 
 var startOrder = [...]Role{
-	RoleServer, RoleRelay, RoleAgent, RoleSample, RolePython, RoleSidecar, RoleInbound, RoleGateway, RoleLoad, RoleEnvoy,
+	RoleServer, RoleRelay, RoleAgent, RoleKeeper, RoleSample, RolePython, RoleSidecar, RoleInbound, RoleGateway, RoleLoad, RoleEnvoy,
 }
 
 // Spec describes how to start a child.
@@ -59,6 +60,8 @@ type Spec struct {
 	envoyAdmin string
 	// dir is the folder in which the child runs. If it is empty, that is the supervisor's.
 	dir string
+	// user is the user that the child runs as. If it is nil, that is the supervisor's.
+	user *syscall.Credential
 }
 
 // Listener is a name with an address, which never changes.
@@ -185,13 +188,16 @@ func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exe
 		}
 	}
 	cmd.Env = append(cmd.Env, fmt.Sprintf("LISTEN_FDS=%d", len(names)), "LISTEN_FDNAMES="+strings.Join(names, ":"))
-	if c.spec.Role != RoleServer && c.spec.Role != RoleSample && os.Getenv("GOMAXPROCS") == "" {
+	if c.spec.Role != RoleServer && c.spec.Role != RoleSample && c.spec.Role != RoleKeeper && os.Getenv("GOMAXPROCS") == "" {
 		// Many processes share few cores, where a second thread would mostly look for work. Processes that sync to disk keep
 		// theirs.
 		cmd.Env = append(cmd.Env, "GOMAXPROCS=1")
 	}
 	cmd.Env = append(cmd.Env, c.spec.Env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.spec.user}
+	if c.spec.Role == RoleKeeper {
+		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM // a database outlives a keeper that is killed
+	}
 	return cmd, files, nil
 }
 

@@ -46,5 +46,8 @@ func (s *Site) saveCuts() error {
 			file.Places[cell.Address] = cell.Place
 		}
 	}
+	for _, m := range s.bank.members() {
+		file.Places[m.address] = m.Place.Place
+	}
 	return file.Save(s.CutFile())
 }

@@ -43,21 +43,7 @@ func (s *Site) declare(ctx context.Context) error {
 	defer c.Close()
 	options := metav1.ApplyOptions{FieldManager: fieldManager, Force: true}
 	for _, place := range s.estate.Places() {
-		_, err := c.Centers().Apply(ctx, &v1alpha1.Center{
-			ObjectMeta: metav1.ObjectMeta{Name: place.Center},
-			Spec:       v1alpha1.CenterSpec{Region: place.Region, Role: place.Role},
-		}, options)
-		if err != nil {
-			return err
-		}
-		if !place.Full() {
-			continue
-		}
-		_, err = c.Clusters().Apply(ctx, &v1alpha1.Cluster{
-			ObjectMeta: metav1.ObjectMeta{Name: place.Cluster()},
-			Spec:       v1alpha1.ClusterSpec{Center: place.Center, Type: v1alpha1.ClusterVM},
-		}, options)
-		if err != nil {
+		if err := declareCenter(ctx, c, place); err != nil {
 			return err
 		}
 	}
@@ -72,6 +58,37 @@ func (s *Site) declare(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// declareCenter applies a Center, and its Cluster if it runs workloads.
+func declareCenter(ctx context.Context, c *client.Client, place Place) error {
+	options := metav1.ApplyOptions{FieldManager: fieldManager, Force: true}
+	_, err := c.Centers().Apply(ctx, &v1alpha1.Center{
+		ObjectMeta: metav1.ObjectMeta{Name: place.Center},
+		Spec:       v1alpha1.CenterSpec{Region: place.Region, Role: place.Role},
+	}, options)
+	if err != nil || !place.Full() {
+		return err
+	}
+	_, err = c.Clusters().Apply(ctx, &v1alpha1.Cluster{
+		ObjectMeta: metav1.ObjectMeta{Name: place.Cluster()},
+		Spec:       v1alpha1.ClusterSpec{Center: place.Center, Type: v1alpha1.ClusterVM},
+	}, options)
+	return err
+}
+
+// atLevel repeats apply until it succeeds, for a limited time. The API refuses newer fields until a new estate has reached their level.
+func atLevel(ctx context.Context, apply func() error) error {
+	for deadline := time.Now().Add(readyWithin); ; {
+		if err := apply(); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(4 * readyPoll):
+		}
+	}
 }
 
 // Stores returns the Store objects that the estate declares.
@@ -103,34 +120,39 @@ func (s *Site) Stores() []*v1alpha1.Store {
 func (s *Site) Unitizations() []*v1alpha1.Unitization {
 	var objects []*v1alpha1.Unitization
 	for _, u := range s.estate.Unitizations {
-		object := &v1alpha1.Unitization{
-			ObjectMeta: metav1.ObjectMeta{Name: u.Name},
-			Spec:       v1alpha1.UnitizationSpec{Shards: int32(u.Shards), Isolation: v1alpha1.IsolationStop, Guard: true},
-		}
-		kind := v1alpha1.UnitSharded
-		if u.Header != "" {
-			object.Spec.Key = &v1alpha1.ShardingKey{Header: u.Header, Function: keyFunction(u.Shards)}
-		} else {
-			kind = v1alpha1.UnitGlobal
-		}
-		for _, name := range u.Services {
-			object.Spec.Services = append(object.Spec.Services, v1alpha1.ServiceBinding{
-				Name: name, Type: kind, Reads: sample.Reads(name),
-			})
-		}
-		for _, unit := range u.Units {
-			out := v1alpha1.Unit{Name: unit.Name, Type: unit.Type, Shards: unit.Shards, Store: unit.Store}
-			for _, center := range unit.Cells {
-				out.Cells = append(out.Cells, v1alpha1.Cell{Center: center})
-			}
-			for _, center := range unit.Standby {
-				out.Cells = append(out.Cells, v1alpha1.Cell{Center: center, Standby: true})
-			}
-			object.Spec.Units = append(object.Spec.Units, out)
-		}
-		objects = append(objects, object)
+		objects = append(objects, u.object())
 	}
 	return objects
+}
+
+// object returns the API object.
+func (u *Unitization) object() *v1alpha1.Unitization {
+	object := &v1alpha1.Unitization{
+		ObjectMeta: metav1.ObjectMeta{Name: u.Name},
+		Spec:       v1alpha1.UnitizationSpec{Shards: int32(u.Shards), Isolation: v1alpha1.IsolationStop, Guard: true},
+	}
+	kind := v1alpha1.UnitSharded
+	if u.Header != "" {
+		object.Spec.Key = &v1alpha1.ShardingKey{Header: u.Header, Function: keyFunction(u.Shards)}
+	} else {
+		kind = v1alpha1.UnitGlobal
+	}
+	for _, name := range u.Services {
+		object.Spec.Services = append(object.Spec.Services, v1alpha1.ServiceBinding{
+			Name: name, Type: kind, Reads: sample.Reads(name),
+		})
+	}
+	for _, unit := range u.Units {
+		out := v1alpha1.Unit{Name: unit.Name, Type: unit.Type, Shards: unit.Shards, Store: unit.Store}
+		for _, center := range unit.Cells {
+			out.Cells = append(out.Cells, v1alpha1.Cell{Center: center})
+		}
+		for _, center := range unit.Standby {
+			out.Cells = append(out.Cells, v1alpha1.Cell{Center: center, Standby: true})
+		}
+		object.Spec.Units = append(object.Spec.Units, out)
+	}
+	return object
 }
 
 // keyFunction uses the last digits of a user's id as the shard if the number of shards allows it.

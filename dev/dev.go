@@ -16,6 +16,9 @@ func New(cfg Config) (*Dev, error) {
 	if _, err := ReadEstate(cfg.Estate); err != nil {
 		return nil, err
 	}
+	if cfg.Estate == BankEstate {
+		return nil, process.Usagef("estate: %q is only for drills: run pentad drill --story postgres, or name a file", cfg.Estate)
+	}
 	if cfg.Data == "" {
 		return nil, process.Usagef("data folder: must not be empty")
 	}
@@ -27,6 +30,8 @@ func New(cfg Config) (*Dev, error) {
 func (d *Dev) Run(ctx context.Context) error {
 	ended := make(chan Event, 100)
 	cfg := d.cfg
+	cfg.Lookups = true
+	cfg.LocalRegistries = true
 	cfg.Notify = func(e Event) {
 		if e.State == StateExited {
 			select {
@@ -69,6 +74,7 @@ func (s *Site) directions() {
 	out := s.cfg.Out
 	fmt.Fprintf(out, "\nThe estate is running.\n\n  kubeconfig  %s\n", s.Kubeconfig())
 	fmt.Fprintf(out, "  logs        %s\n  registries  %s\n", s.path("logs"), s.path("registry"))
+	fmt.Fprint(out, s.lookupDirections())
 	if s.egress != "" {
 		fmt.Fprintf(out, "  Envoy       http://%s is an HTTP proxy to every service; http://%s/status counts its client's calls\n",
 			s.egress, s.Admin(s.egressClient))

@@ -58,7 +58,7 @@ func TestRunPrintsAddressesReportsEndsAndStops(t *testing.T) {
 	go func() { done <- d.Run(ctx) }()
 	out.waitFor(t, "Ctrl-C stops everything")
 	for _, want := range []string{
-		cfg.Data + "/kubeconfig", cfg.Data + "/logs", "hangzhou", "sh-a", "https://127.0.0.1:", "kubectl",
+		cfg.Data + "/kubeconfig", cfg.Data + "/logs", "hangzhou", "sh-a", "https://127.0.0.1:", "kubectl", "dig @127.0.0.1 -p ",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not in the output", want)

@@ -11,6 +11,10 @@
 //
 // A drill may add the shop (ShopConfig): a service in Python behind Envoy and the sidecar's guard, with public gateways.
 //
+// A drill may prepare a sale instead (SaleConfig): a service with a fixed capacity and spare instances, and a center that joins later.
+//
+// A drill may also run real databases under keepers, in an estate without workloads (BankConfig).
+//
 // Cut and Heal cut and restore the network between places. Every process follows one file in the data folder (process/cut), which
 // contains the place of each address.
 //

@@ -73,6 +73,10 @@ func ReadEstate(path string) (*Estate, error) {
 	switch path {
 	case "":
 		return estate, process.ParseConfig("the built-in estate", unitsEstate, estate)
+	case SaleEstate:
+		return estate, process.ParseConfig("the built-in estate of a sale", saleEstate, estate)
+	case BankEstate:
+		return bankEstate(), nil
 	case PlainEstate:
 		return estate, process.ParseConfig("the built-in plain estate", plainEstate, estate)
 	}

@@ -104,6 +104,11 @@ func (s *Site) layout() error {
 	if err := s.layStores(); err != nil {
 		return err
 	}
+	if s.cfg.Sale != nil {
+		if err := s.prepareSale(servers); err != nil {
+			return err
+		}
+	}
 	for _, place := range s.estate.Places() {
 		if err := s.layServer(place, servers); err != nil {
 			return err
@@ -112,7 +117,11 @@ func (s *Site) layout() error {
 		if !place.Full() {
 			continue
 		}
-		for _, lay := range []func(Place, []server.Peer) error{s.layRelays, s.layAgent, s.laySample, s.layLoad} {
+		parts := []func(Place, []server.Peer) error{s.layRelays, s.layAgent}
+		if len(s.estate.Services) > 0 {
+			parts = append(parts, s.laySample, s.layLoad)
+		}
+		for _, lay := range parts {
 			if err := lay(place, servers); err != nil {
 				return err
 			}
@@ -122,6 +131,9 @@ func (s *Site) layout() error {
 				return err
 			}
 		}
+	}
+	if s.cfg.Bank != nil {
+		return s.layBank()
 	}
 	if s.cfg.Shop != nil {
 		return s.layShop()
@@ -170,6 +182,9 @@ func (s *Site) layRelays(place Place, servers []server.Peer) error {
 			Name: name, Cluster: place.Cluster(), Place: place.Place, DataDir: s.path("state", name),
 			Listen: relay.Listen{GRPC: at[grpcListener], Admin: at[adminListener]}, Certificates: certs,
 		}
+		if s.sale != nil {
+			config.LoadInterval = &metav1.Duration{Duration: loadInterval}
+		}
 		for _, peer := range servers {
 			config.Servers = append(config.Servers, relay.Peer{Name: peer.Name, Place: peer.Place, GRPC: peer.GRPC})
 		}
@@ -185,7 +200,7 @@ func (s *Site) layRelays(place Place, servers []server.Peer) error {
 func (s *Site) layAgent(place Place, servers []server.Peer) error {
 	name := AgentName(place.Center)
 	names := []string{adminListener}
-	if len(s.stores) > 0 {
+	if len(s.stores) > 0 || s.cfg.Bank != nil {
 		names = append(names, grpcListener)
 	}
 	at, listeners, err := s.listen(name, names...)
@@ -200,15 +215,28 @@ func (s *Site) layAgent(place Place, servers []server.Peer) error {
 	config := &agents.Config{
 		Cluster: place.Cluster(), Place: place.Place, DataDir: s.path("state", name),
 		Listen: agents.Listen{Admin: at[adminListener], GRPC: at[grpcListener]}, Certificates: certs,
-		Sources: []agents.Source{
-			{Name: registrySource, Settings: &vm.Settings{Path: s.path("registry", place.Center+".yaml")}},
-		},
+	}
+	if len(s.estate.Services) > 0 {
+		config.Sources = []agents.Source{{Name: registrySource, Settings: &vm.Settings{Path: s.path("registry", place.Center+".yaml")}}}
+	}
+	if s.cfg.LocalRegistries {
+		config.RegistriesFile = s.RegistriesFile()
+		if err := s.writeRegistriesFile(); err != nil {
+			return err
+		}
 	}
 	for _, peer := range servers {
 		config.Servers = append(config.Servers, agents.Server{Name: peer.Name, Place: peer.Place, GRPC: peer.GRPC})
 	}
 	for i, address := range s.centers[place.Center].relays {
 		config.Relays = append(config.Relays, agents.Relay{Name: RelayName(place.Center, i+1), GRPC: address})
+	}
+	if s.cfg.Lookups && s.lookups == nil {
+		listener, err := s.layLookups(name, config)
+		if err != nil {
+			return err
+		}
+		listeners = append(listeners, listener)
 	}
 	return s.add(Spec{Name: name, Role: RoleAgent, Place: place.Place, Listeners: listeners}, config)
 }
@@ -241,6 +269,12 @@ func (s *Site) client(spec Spec, place Place, proxy string) error {
 	}
 	for _, service := range s.estate.Services {
 		config.Services = append(config.Services, service.Name)
+	}
+	if s.sale != nil {
+		config.Deadline.Duration = saleDeadline
+		if config.Sale, err = s.laySaleCalls(place); err != nil {
+			return err
+		}
 	}
 	if len(s.estate.Unitizations) > 0 {
 		config.Writes = s.writes(place)

@@ -157,8 +157,7 @@ func (s *Shop) unitization() *v1alpha1.Unitization {
 	return &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: ShopUnitization}, Spec: spec}
 }
 
-// declareShop applies the shop's Unitization, and the policy that opens it to gateways. The API refuses both until the new estate has
-// reached their level, so it tries again.
+// declareShop applies the shop's Unitization, and the policy that opens it to gateways.
 func (s *Site) declareShop(ctx context.Context) error {
 	c, err := s.Client(declareWithin)
 	if err != nil {
@@ -169,17 +168,11 @@ func (s *Site) declareShop(ctx context.Context) error {
 	policy := &v1alpha1.ServicePolicy{ObjectMeta: metav1.ObjectMeta{Name: shopService}, Spec: v1alpha1.ServicePolicySpec{
 		Service: shopService, Gateway: &v1alpha1.GatewayRoutes{Hosts: []string{ShopHost}, Paths: []string{"/carts"}, Port: shopPort},
 	}}
-	for deadline := time.Now().Add(readyWithin); ; {
-		if _, err = c.Unitizations().Apply(ctx, s.shop.unitization(), options); err == nil {
-			_, err = c.ServicePolicies().Apply(ctx, policy, options)
-		}
-		if err == nil || time.Now().After(deadline) {
+	return atLevel(ctx, func() error {
+		if _, err := c.Unitizations().Apply(ctx, s.shop.unitization(), options); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(4 * readyPoll):
-		}
-	}
+		_, err := c.ServicePolicies().Apply(ctx, policy, options)
+		return err
+	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev/sample"
 	"pentad.dev/pentad/federation/identity"
@@ -50,6 +51,15 @@ type Config struct {
 	Envoy string
 	// Shop is nil if the estate has no service in Python behind gateways.
 	Shop *ShopConfig
+	// Sale is nil if the estate is not prepared for a sale. It needs SaleEstate.
+	Sale *SaleConfig
+	// Bank is nil if the estate has no real databases. It needs BankEstate, and a new data folder.
+	Bank *BankConfig
+	// Lookups lets the agent of the first Full center serve DNS, and HTTP at a Unix socket.
+	Lookups bool
+	// LocalRegistries lets the agents connect to Registries on this machine. They read their settings from RegistriesFile. The released
+	// build doesn't know that field of an agent.
+	LocalRegistries bool
 	// SkipDeclare skips the declaration of centers and clusters, for processes without an API.
 	SkipDeclare bool
 }
@@ -89,9 +99,14 @@ type Site struct {
 	// empty if there is no Envoy.
 	egress, egressClient string
 	declared             bool
-	// shop and links are nil without Config.Shop.
+	// shop is nil without Config.Shop, and bank without Config.Bank. links is nil without both.
 	shop  *Shop
+	bank  *bank
 	links *links
+	// lookups is the configuration of the agent that serves DNS. It is nil without Config.Lookups.
+	lookups *agents.Config
+	// sale is nil without Config.Sale.
+	sale *sale
 }
 
 // center is the state that a Site keeps for each center.
@@ -126,6 +141,7 @@ func Open(cfg Config) (*Site, error) {
 	}
 	s := &Site{cfg: cfg, estate: estate, dir: dir, centers: map[string]*center{}}
 	if err := s.prepare(); err != nil {
+		s.bank.close()
 		dir.Close()
 		return nil, err
 	}
@@ -163,7 +179,7 @@ func (s *Site) prepare() error {
 		return err
 	}
 	err = errors.Join(s.Heal(), s.ports.save(), writeKubeconfig(s.Kubeconfig(), s.apis, s.operator))
-	if err == nil && s.shop != nil {
+	if err == nil && (s.shop != nil || s.bank != nil) {
 		err = s.openLinks()
 	}
 	if err != nil {
@@ -209,6 +225,7 @@ func (s *Site) Close() {
 	s.closing.Do(func() {
 		s.supervisor.Close()
 		s.links.close()
+		s.bank.close()
 		s.dir.Close()
 	})
 }

@@ -171,8 +171,14 @@ func (s *Supervisor) tell(c *child, e Event) {
 	s.notify(e)
 }
 
-// Kill sends SIGKILL to all the children at once, and returns when all have ended.
+// Kill sends SIGKILL to all the children at once, and returns when all have ended. A keeper's fuse and database get the signal too.
 func (s *Supervisor) Kill(names ...string) {
+	var others []int
+	for _, name := range names {
+		if status, _ := s.Status(name); status.Spec.Role == RoleKeeper && status.PID != 0 {
+			others = append(others, descendants(status.PID)...)
+		}
+	}
 	var waits []<-chan struct{}
 	for _, name := range names {
 		if c, err := s.child(name); err == nil {
@@ -180,6 +186,9 @@ func (s *Supervisor) Kill(names ...string) {
 				waits = append(waits, gone)
 			}
 		}
+	}
+	for _, pid := range others {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // an error means that it has ended
 	}
 	for _, gone := range waits {
 		<-gone

@@ -29,6 +29,7 @@ type tier struct {
 var tiers = [...]tier{
 	{what: "servers", roles: []Role{RoleServer}},
 	{what: "relays and agents", roles: []Role{RoleRelay, RoleAgent}},
+	{what: "keepers", roles: []Role{RoleKeeper}},
 	{what: "workloads", roles: []Role{RoleSample}},
 	{what: "Python, sidecars", roles: []Role{RolePython, RoleSidecar}},
 	{what: "Envoys, gateways", roles: []Role{RoleInbound, RoleGateway}},
@@ -59,14 +60,30 @@ func (s *Site) Up(ctx context.Context) error {
 			}
 			s.declared = true
 		}
+		if t.roles[0] == RoleKeeper && s.bank != nil && !s.bank.declared {
+			if err := s.declareBank(ctx); err != nil {
+				return fmt.Errorf("declare the stores with real databases: %w", err)
+			}
+			s.bank.declared = true
+		}
 		if t.roles[0] == RoleSample && s.shop != nil && !s.shop.declared {
 			if err := s.declareShop(ctx); err != nil {
 				return fmt.Errorf("declare the service behind gateways: %w", err)
 			}
 			s.shop.declared = true
 		}
+		if t.roles[0] == RoleSample && s.sale != nil && !s.sale.declared {
+			if err := s.declareSale(ctx); err != nil {
+				return fmt.Errorf("declare the policy for the sale: %w", err)
+			}
+			s.sale.declared = true
+		}
 		if len(starting) > 0 {
-			fmt.Fprintf(s.cfg.Out, "  %2d %-18s ready after %.1f s\n", len(starting), t.what, time.Since(begun).Seconds())
+			what := t.what
+			if t.roles[0] == RolePython && s.shop == nil {
+				what = "sidecars"
+			}
+			fmt.Fprintf(s.cfg.Out, "  %2d %-18s ready after %.1f s\n", len(starting), what, time.Since(begun).Seconds())
 		}
 	}
 	return nil

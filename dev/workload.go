@@ -34,10 +34,10 @@ func (s *Site) laySample(place Place, _ []server.Peer) error {
 	for _, service := range s.estate.Services {
 		units := []Unit{{}} // for a plain service
 		if unitization := s.estate.Unitization(service.Name); unitization != nil {
-			units = unitization.here(place.Center)
+			units = s.sale.withElasticUnit(*unitization).here(place.Center)
 		}
 		for _, unit := range units {
-			for n := 1; n <= service.Instances; n++ {
+			for n := 1; n <= s.sale.instances(service); n++ {
 				in, err := s.instance(place, service.Name, unit, n)
 				if err != nil {
 					return err
@@ -56,7 +56,7 @@ func (s *Site) laySample(place Place, _ []server.Peer) error {
 		return err
 	}
 	path := s.path("registry", place.Center+".yaml")
-	if s.centers[place.Center].registry, err = openRegistry(path, s.estate.Services, config.Instances); err != nil {
+	if s.centers[place.Center].registry, err = openRegistry(path, s.estate.Services, s.sale.registered(place.Center, config.Instances)); err != nil {
 		return err
 	}
 	return s.add(spec, config)
@@ -128,6 +128,9 @@ func (s *Site) sample(place Place, name string, instances []sample.Instance, led
 	config := &sample.ServerConfig{
 		Name: name, Place: place.Place, Listen: sample.Listen{Admin: at[adminListener]}, XDS: true, Instances: instances,
 		Ledgers: ledgers, Asynchronous: s.cfg.Asynchronous,
+	}
+	if s.sale != nil {
+		config.Scene = s.SceneFile()
 	}
 	if len(s.estate.Unitizations) > 0 {
 		config.Cluster, config.Stores = place.Cluster(), s.stores

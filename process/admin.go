@@ -42,7 +42,9 @@ type Admin struct {
 	Status func() any
 	// GRPC is a grpc.Server, or nil.
 	GRPC http.Handler
-	Log  *slog.Logger
+	// Pages are further pages, by their patterns for an http.ServeMux. It may be nil.
+	Pages map[string]http.HandlerFunc
+	Log   *slog.Logger
 }
 
 // Run serves until ctx ends.
@@ -69,6 +71,9 @@ func (a Admin) Run(ctx context.Context) error {
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
+	for pattern, page := range a.Pages {
+		mux.Handle(pattern, page)
+	}
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, Protocols: &http.Protocols{}}
 	server.Protocols.SetHTTP1(true)
 	if a.GRPC != nil {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/process/peeruser"
 )
 
 // maxRefused limits the open connections of refused callers. The connections of others are closed without a reason.
@@ -33,7 +34,7 @@ func newCallers(plain credentials.TransportCredentials, users []uint32, log *slo
 
 // check returns an error, and logs it, if the user of a connection may not use the sidecar.
 func (c *callers) check(raw net.Conn) error {
-	user, err := userOf(raw)
+	user, err := peeruser.Of(raw)
 	if err == nil && slices.Contains(c.users, user) {
 		return nil
 	}

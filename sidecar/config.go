@@ -1,5 +1,5 @@
 // Package sidecar is a process beside one workload. It holds the workload's certificate, and gives xDS and certificates to the data
-// planes of that workload. It can also guard its writes. See DESIGN.md.
+// planes of that workload. It can also guard its writes, shed overload, and lead it to the primaries of stores. See DESIGN.md.
 package sidecar
 
 import (
@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/sidecar/primary"
 )
 
 // maxRelays limits the relays, because a new stream may have to try them all.
@@ -35,6 +36,10 @@ type Config struct {
 	Pod *Pod `json:"pod,omitempty"`
 	// Guard is nil if the workload has no units, or its own guard.
 	Guard *Guard `json:"guard,omitempty"`
+	// Shed has the settings for an Envoy that sheds overload. All of them are optional.
+	Shed Shed `json:"shed,omitzero"`
+	// Stores gives each of these stores a loopback address that leads to its primary.
+	Stores []primary.Store `json:"stores,omitempty"`
 }
 
 // Listen contains the addresses of a sidecar.
@@ -64,7 +69,8 @@ type Pod struct {
 
 // Validate returns an error for each wrong field.
 func (c *Config) Validate() error {
-	errs := []error{process.Required("dataDir", c.DataDir), process.SocketPath("listen.socket", c.Listen.Socket), c.Guard.validate(c.Listen)}
+	errs := []error{process.Required("dataDir", c.DataDir), process.SocketPath("listen.socket", c.Listen.Socket), c.Guard.validate(c.Listen), c.Shed.validate()}
+	errs = append(errs, primary.Validate(c.Stores))
 	if len(c.Relays) == 0 || len(c.Relays) > maxRelays {
 		errs = append(errs, fmt.Errorf("relays: has %d relays: must name 1 to %d, nearest first", len(c.Relays), maxRelays))
 	}

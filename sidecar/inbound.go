@@ -26,6 +26,8 @@ import (
 	"pentad.dev/pentad/xds-relay/render"
 )
 
+const noWriteGuard = "this sidecar guards no requests: set guard.service and guard.writeLimit in its configuration"
+
 // inbound gives the guarded listeners of Envoy their routes, which separate reads from writes.
 type inbound struct {
 	// guard is nil if the configuration has no guard for Envoy.
@@ -54,7 +56,7 @@ func (s socketStreams) StreamAggregatedResources(stream discovery.AggregatedDisc
 // serve answers the stream of one listener.
 func (in *inbound) serve(stream discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer) error {
 	if in.guard == nil {
-		return status.Error(codes.FailedPrecondition, "this sidecar guards no requests: set guard.service and guard.writeLimit in its configuration")
+		return status.Error(codes.FailedPrecondition, noWriteGuard)
 	}
 	first, err := stream.Recv()
 	if err != nil {

@@ -173,6 +173,13 @@ func (r *relays) run(ctx context.Context) error {
 	}
 }
 
+// lastConn returns the connection to the relay that answered last, without asking whether it still does.
+func (r *relays) lastConn() grpc.ClientConnInterface {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.all[r.last].conn
+}
+
 // state returns the address of the relay in use, or why none answers.
 func (r *relays) state() (address string, err error) {
 	r.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	extproc "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	loadstats "github.com/envoyproxy/go-control-plane/envoy/service/load_stats/v3"
 	secretv3 "github.com/envoyproxy/go-control-plane/envoy/service/secret/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
@@ -22,7 +23,9 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/sidecar/primary"
 	"pentad.dev/pentad/unitization/guard"
+	"pentad.dev/pentad/unitization/shed"
 	"pentad.dev/pentad/xds-relay/serve"
 )
 
@@ -32,6 +35,9 @@ const maxStreams, maxConnections = 500, 500
 
 // maxWrites limits the writes that wait for their response. Each has a stream.
 const maxWrites = 10_000
+
+// maxLimited limits the requests that wait for the limit or are in flight under it. Each has a stream. Envoy lets further requests pass.
+const maxLimited = 40_000
 
 // Sidecar is one sidecar process.
 type Sidecar struct {
@@ -46,11 +52,14 @@ type Sidecar struct {
 	secrets   *secrets
 	callers   *callers
 	inbound   *inbound
+	shedder   *shedder
+	// forwarders has one entry for each of Config.Stores.
+	forwarders []*primary.Forwarder
 	// guard and jobs are nil without Config.Guard, and writes also without its WriteLimit.
 	guard  *guard.Guard
 	jobs   *jobs
 	writes *writes
-	// socket serves xDS, SDS and the guard, and loopback xDS only.
+	// socket serves xDS, SDS, the guard and the limit, and loopback xDS only.
 	socket, loopback *grpc.Server
 	streams          atomic.Int32
 }
@@ -78,6 +87,9 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 			addresses[name] = address
 		}
 	}
+	for _, store := range config.Stores {
+		addresses[listenerOf(store)] = store.Listen
+	}
 	if s.listeners, err = process.Listen(addresses); err != nil {
 		return nil, err
 	}
@@ -93,6 +105,14 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	if err = s.openGuard(); err != nil {
 		return nil, err
 	}
+	service := s.identity.ID().Name
+	if config.Guard != nil {
+		service = config.Guard.Service
+	}
+	if s.shedder, err = newShedder(config.Shed, service, s.metrics); err != nil {
+		return nil, err
+	}
+	s.openForwarders()
 	s.serveGRPC()
 	s.metrics.MustRegister(s.identity.Gauge(),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "pentad_sidecar_streams", Help: "Open xDS and SDS streams of data planes."},
@@ -118,23 +138,25 @@ func (s *Sidecar) serveGRPC() {
 	s.callers = newCallers(insecure.NewCredentials(), users, s.log)
 	s.socket = grpc.NewServer(append(append(serve.ServerOptions(), s.limit()), identity.ServerOptions(s.callers)...)...)
 	secretv3.RegisterSecretDiscoveryServiceServer(s.socket, s.secrets)
-	if s.writes != nil {
-		extproc.RegisterExternalProcessorServer(s.socket, s.writes)
-	}
+	extproc.RegisterExternalProcessorServer(s.socket, processor{shedder: s.shedder, writes: s.writes})
 	s.loopback = grpc.NewServer(append(serve.ServerOptions(), s.limit())...)
 	serve.RegisterServices(s.socket, socketStreams{xds(true), s.inbound})
 	serve.RegisterServices(s.loopback, xds(false))
+	loadstats.RegisterLoadReportingServiceServer(s.socket, loadReports{relays: s.relays})
+	loadstats.RegisterLoadReportingServiceServer(s.loopback, loadReports{relays: s.relays})
 }
 
-// limit returns the option of a server that refuses streams above maxStreams and maxWrites.
+// limit returns the option of a server that refuses streams above maxStreams, maxWrites and maxLimited.
 func (s *Sidecar) limit() grpc.ServerOption {
-	var streams, writes atomic.Int32
+	var streams, writes, limited atomic.Int32
 	return grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 		open, limit := &writes, int32(maxWrites)
 		if info.FullMethod != extproc.ExternalProcessor_Process_FullMethodName {
 			open, limit = &streams, maxStreams
 			s.streams.Add(1)
 			defer s.streams.Add(-1)
+		} else if forLimit(stream.Context()) {
+			open, limit = &limited, maxLimited
 		}
 		defer open.Add(-1)
 		if open.Add(1) > limit {
@@ -158,22 +180,33 @@ type Status struct {
 	// Stored is the number of stored resources, for each kind of program.
 	Stored map[string]int `json:"stored"`
 	Guard  *GuardStatus   `json:"guard,omitempty"`
+	// Shed is the state of the limit on requests in flight. Only an Envoy with --shed uses the limit.
+	Shed shed.Stats `json:"shed"`
+	// Stores says where the connections to each store go.
+	Stores []primary.Status `json:"stores,omitempty"`
 }
 
 func (s *Sidecar) status() any {
 	relay, err := s.relays.state()
 	now := Status{
 		Version: process.Version(), Identity: s.identity.ID().String(), Expires: s.identity.Expires(), Relay: relay, Streams: s.streams.Load(),
-		Stored: s.store.count(), Guard: s.guardStatus(),
+		Stored: s.store.count(), Guard: s.guardStatus(), Shed: s.shedder.limiter.Stats(),
 	}
 	if err != nil {
 		now.Problem = err.Error()
 	}
+	for _, f := range s.forwarders {
+		now.Stores = append(now.Stores, f.Status())
+	}
 	return now
 }
 
-// ready returns an error if data planes that start now get nothing.
+// ready returns an error if data planes that start now get nothing. A sidecar with stores is ready when it knows their members, because
+// its workload may have no data plane.
 func (s *Sidecar) ready() error {
+	if len(s.forwarders) > 0 {
+		return s.storesKnown()
+	}
 	_, err := s.relays.state()
 	for _, stored := range s.store.count() {
 		if stored > 0 {
@@ -207,6 +240,9 @@ func (s *Sidecar) serve(ctx context.Context) error {
 	group.Go(func() error { return s.store.run(ctx) })
 	group.Go(func() error { return s.secrets.run(ctx) })
 	group.Go(func() error { return s.secrets.server.Run(ctx) })
+	for _, f := range s.forwarders {
+		group.Go(func() error { return f.Run(ctx) })
+	}
 	if socket := s.listeners["jobs"]; socket != nil {
 		group.Go(func() error { return s.jobs.run(ctx, socket, s.callers.check) })
 	}

@@ -3,6 +3,8 @@ package sidecar
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -141,7 +143,7 @@ func TestTheSocketGivesTheCertificateAndEachLaterOne(t *testing.T) {
 		if err == nil {
 			err = stream.Send(&discovery.DiscoveryRequest{TypeUrl: serve.SecretType, ResourceNames: []string{"authorities", "certificate"}})
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, io.EOF) { // after a refusal, Send returns io.EOF and Recv the status
 			t.Fatal(err)
 		}
 		return stream

@@ -1,22 +1,17 @@
 package sidecar
 
 import (
-	"encoding/base64"
 	"log/slog"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	extproc "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
-	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"pentad.dev/pentad/unitization/guard"
@@ -25,7 +20,6 @@ import (
 
 // writes answers the ext_proc filter of Envoy, which opens a stream for each write (rule 9 of ownership).
 type writes struct {
-	extproc.UnimplementedExternalProcessorServer
 	guard *guard.Guard
 	limit time.Duration
 	log   *slog.Logger
@@ -45,7 +39,7 @@ func newWrites(g *guard.Guard, limit time.Duration, log *slog.Logger) *writes {
 	}
 }
 
-// Process implements extproc.ExternalProcessorServer.
+// Process decides on one write.
 func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
 	first, err := call.Recv()
 	if err != nil {
@@ -58,8 +52,8 @@ func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
 	// The clock is read first, so that no pause can move the deadline past the end of the permit.
 	deadline := time.Now().Add(w.limit)
 	d := w.guard.Admit(request.Values(guard.HeaderShard), w.limit)
-	if refusal := d.Refusal(); refusal != nil {
-		return call.Send(refuse(refusal, isGRPC(request)))
+	if r := d.Refusal(); r != nil {
+		return call.Send(refuse(r, string(r.Reason), isGRPC(request), http.Header{}))
 	}
 	release := sync.OnceFunc(d.Release)
 	response, whole := w.forward(call, deadline)
@@ -75,17 +69,15 @@ func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
 // forward lets Envoy send the request to the application. It returns the headers of the application's response, or nil if there is none,
 // and whether they are the whole response.
 func (w *writes) forward(call extproc.ExternalProcessor_ProcessServer, deadline time.Time) (response http.Header, whole bool) {
-	stamp := mutation(http.Header{render.HeaderDeadline: {strconv.FormatInt(deadline.UnixMilli(), 10)}})
-	// If a message can't be sent, the next Recv fails.
-	_ = call.Send(&extproc.ProcessingResponse{DynamicMetadata: w.admitted, Response: &extproc.ProcessingResponse_RequestHeaders{
-		RequestHeaders: &extproc.HeadersResponse{Response: &extproc.CommonResponse{HeaderMutation: stamp}},
-	}})
+	pass := passRequest(http.Header{render.HeaderDeadline: {strconv.FormatInt(deadline.UnixMilli(), 10)}})
+	pass.DynamicMetadata = w.admitted
+	_ = call.Send(pass) // if a message can't be sent, the next Recv fails
 	next, err := call.Recv()
 	if err != nil || next.GetResponseHeaders() == nil {
 		return nil, false
 	}
-	_ = call.Send(&extproc.ProcessingResponse{Response: &extproc.ProcessingResponse_ResponseHeaders{ResponseHeaders: &extproc.HeadersResponse{}}})
-	if next.GetAttributes()["envoy.filters.http.ext_proc"].GetFields()["response.code_details"].GetStringValue() != "via_upstream" {
+	_ = call.Send(passResponse())
+	if !fromApplication(next) {
 		return nil, false
 	}
 	if over := time.Since(deadline); over > 0 {
@@ -117,44 +109,4 @@ func finished(call extproc.ExternalProcessor_ProcessServer, response http.Header
 	code, err := strconv.ParseUint(response.Get("grpc-status"), 10, 32)
 	ofHandlers := []codes.Code{codes.OK, codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.Aborted, codes.OutOfRange}
 	return err == nil && slices.Contains(ofHandlers, codes.Code(code))
-}
-
-// refuse returns the answer that a guard in the application would give.
-func refuse(r *guard.Refusal, grpc bool) *extproc.ProcessingResponse {
-	headers := http.Header{}
-	code, body := r.HTTP(headers)
-	answer := &extproc.ImmediateResponse{Status: &typev3.HttpStatus{Code: typev3.StatusCode(code)}, Body: body, Details: "pentad_" + string(r.Reason)}
-	if grpc {
-		headers.Del("content-type")
-		answer.Body, answer.GrpcStatus = []byte(r.Error()), &extproc.GrpcStatus{Status: uint32(codes.FailedPrecondition)}
-		if details, err := proto.Marshal(r.GRPCStatus().Proto()); err == nil {
-			headers.Set("grpc-status-details-bin", base64.RawStdEncoding.EncodeToString(details))
-		}
-	}
-	answer.Headers = mutation(headers)
-	return &extproc.ProcessingResponse{Response: &extproc.ProcessingResponse_ImmediateResponse{ImmediateResponse: answer}}
-}
-
-func isGRPC(headers http.Header) bool {
-	kind, _, _ := strings.Cut(headers.Get("content-type"), "+")
-	return kind == "application/grpc"
-}
-
-func headersOf(list *corev3.HeaderMap) http.Header {
-	headers := http.Header{}
-	for _, h := range list.GetHeaders() {
-		headers.Add(h.GetKey(), string(h.GetRawValue()))
-	}
-	return headers
-}
-
-// mutation overwrites headers.
-func mutation(headers http.Header) *extproc.HeaderMutation {
-	m := &extproc.HeaderMutation{}
-	for name, values := range headers {
-		m.SetHeaders = append(m.SetHeaders, &corev3.HeaderValueOption{
-			Header: &corev3.HeaderValue{Key: strings.ToLower(name), RawValue: []byte(values[0])}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
-		})
-	}
-	return m
 }

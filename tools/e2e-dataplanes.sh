@@ -8,5 +8,6 @@ cd "$(dirname "$0")/.."
 PENTAD_ENVOY=$(tools/envoy.sh)
 PENTAD_GRPC=$(tools/grpc.sh)
 PENTAD_RPC=$(tools/rpc.sh)
-export PENTAD_RPC PENTAD_GRPC PENTAD_ENVOY PENTAD_BINARY=${PENTAD_BINARY:-$PWD/.bin/pentad}
+PENTAD_REDIS=$(tools/registries/redis.sh)
+export PENTAD_REDIS PENTAD_RPC PENTAD_GRPC PENTAD_ENVOY PENTAD_BINARY=${PENTAD_BINARY:-$PWD/.bin/pentad}
 exec go test -tags e2e -count 1 -v -timeout 30m -vet=off ${RUN:+-run "$RUN"} "$@" ./e2e-multicluster/dataplanes

@@ -35,6 +35,6 @@ if [ -n "${RUN:-}" ]; then
 	fi
 	exec go test "${arguments[@]}" -run "$RUN" ./e2e-multicluster
 fi
-# Those that start Kubernetes clusters or data planes have targets of their own.
-mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes)
+# Those that start Kubernetes clusters, data planes or registries have targets of their own.
+mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes -e /registries)
 go test -p 1 "${arguments[@]}" "${packages[@]}"

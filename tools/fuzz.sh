@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every fuzz target for a while, one after another: tools/fuzz.sh 10s
+# Runs every fuzz target for a while, one after another: tools/fuzz.sh 10s. With 0s, it only fills the build cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -38,6 +38,7 @@ packages=$(git grep -lE '^func Fuzz[A-Z]' -- '*_test.go' | xargs -n 1 dirname | 
 for package in $packages; do
 	binary=$programs/${package//\//-}.test
 	go test -c -vet=off -ldflags=-w "${guided[@]}" -o "$binary" "./$package" # once for all targets of a package
+	[ "$for_each" != 0s ] || continue
 	targets=$("$binary" -test.list '^Fuzz')
 	for target in $targets; do
 		echo "fuzzing $target in $package for $for_each"

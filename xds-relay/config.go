@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/xds-relay/lrs"
 	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
@@ -27,6 +30,8 @@ type Config struct {
 	Servers []Peer `json:"servers"`
 	// Upstreams lists other xDS servers, whose resources the relay caches and adds to its own.
 	Upstreams upstreams.Servers `json:"upstreams,omitempty"`
+	// LoadInterval is how often data planes report their calls. The default is 5s.
+	LoadInterval *metav1.Duration `json:"loadInterval,omitempty"`
 }
 
 // Listen contains the relay's addresses, host:port: one for xDS and feeds, and one for the admin page.
@@ -53,6 +58,9 @@ func (c *Config) Validate() error {
 		process.Address("listen.admin", c.Listen.Admin),
 		c.Join.Validate(c.Certificates),
 		c.Upstreams.Validate(),
+	}
+	if err := lrs.CheckInterval(c.loadInterval()); err != nil {
+		errs = append(errs, fmt.Errorf("loadInterval: %w", err))
 	}
 	if len(c.Servers) == 0 {
 		errs = append(errs, errors.New("servers: must name at least one federation server"))

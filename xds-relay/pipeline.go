@@ -34,6 +34,8 @@ type pipeline struct {
 	// shown is the revision of the intent in the resources. later, which has room for one value, gets one when it changes.
 	shown atomic.Uint64
 	later chan struct{}
+	// reports is true once the estate's level allows load reports.
+	reports atomic.Bool
 }
 
 func newPipeline(reader *discovery.Reader, served []class, log *slog.Logger) (*pipeline, error) {
@@ -53,7 +55,7 @@ func (p *pipeline) update(u discovery.Update) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.renditions {
-		if err := r.update(u); err != nil {
+		if err := r.update(u, p.reports.Load()); err != nil {
 			return err
 		}
 	}

@@ -23,10 +23,12 @@ import (
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/federation/identity/revocation"
 	"pentad.dev/pentad/federation/level"
+	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/xds-relay/members"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
 	"pentad.dev/pentad/xds-relay/upstreams"
@@ -49,6 +51,7 @@ type Relay struct {
 	leaving   sync.WaitGroup // while clients leave the gRPC server
 	cut       *cut.Cut
 	permits   *permits
+	loads     *loads
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it leaves nothing open.
@@ -88,7 +91,10 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if err != nil {
 		return nil, err
 	}
-	reader := discovery.New(discovery.Config{Feeds: r.upstream, Cluster: config.Cluster, Level: r.applyLevel, Log: r.log})
+	reader := discovery.New(discovery.Config{Feeds: r.upstream, Cluster: config.Cluster, Log: r.log, Level: func(level uint32) {
+		r.applyLevel(level)
+		r.pipeline.reports.Store(level >= load.Level)
+	}})
 	served := classes(config.Place, config.Cluster)
 	for i := range served {
 		served[i].view.TrustDomain = want.TrustDomain
@@ -119,6 +125,9 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	r.xds.RegisterClientStatus(operators)
 	r.admin.GRPC = operators
 	if err = r.openPermits(metrics); err != nil {
+		return nil, err
+	}
+	if err = r.openLoads(metrics); err != nil {
 		return nil, err
 	}
 	r.serveGRPC()
@@ -154,6 +163,8 @@ func (r *Relay) serveGRPC() {
 	r.grpc = grpc.NewServer(options...)
 	r.upstream.Register(r.grpc)
 	r.xds.Register(r.grpc)
+	r.loads.server.Register(r.grpc)
+	members.Register(r.grpc, r.upstream.Set())
 	permitpb.RegisterPermitsServer(r.grpc, r.permits.server)
 }
 
@@ -212,6 +223,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	group.Go(func() error { return r.cache.Run(ctx) })
 	group.Go(func() error { return r.permits.client.Run(ctx) })
 	group.Go(func() error { return r.permits.report(ctx) })
+	group.Go(func() error { return r.loads.run(ctx) })
 	group.Go(func() error { return r.cut.Run(ctx, r.log) })
 	group.Go(func() error {
 		defer r.leaving.Wait()

@@ -125,6 +125,9 @@ func (p *pipeline) rendition(c class) (*rendition, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.reports.Load() {
+		r.renderer.StartReports()
+	}
 	r.missed = map[string]bool{}
 	r.open = sync.OnceValues(func() (*serve.View, error) {
 		view := r.served()
@@ -149,8 +152,9 @@ func (p *pipeline) catchUp(r *rendition) error {
 	p.catalog.Read(func(c *catalog.Catalog) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		_, err = r.renderer.Update(c, slices.Sorted(maps.Keys(r.missed)), r.resources)
+		missed := slices.Sorted(maps.Keys(r.missed))
 		r.missed = nil
+		err = r.update(discovery.Update{Catalog: c, Changed: missed}, p.reports.Load())
 	})
 	return err
 }
@@ -163,7 +167,11 @@ func (r *rendition) begin(services render.Services) error {
 }
 
 // update renders the changes of the catalog, and everything the first time.
-func (r *rendition) update(u discovery.Update) (err error) {
+// With reports, it makes sure that clusters ask for load reports.
+func (r *rendition) update(u discovery.Update, reports bool) (err error) {
+	if r.missed == nil && reports && r.renderer.StartReports() {
+		u.Changed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(u.Catalog.Names(), u.Changed))))
+	}
 	switch {
 	case r.missed != nil:
 		for _, name := range u.Changed {

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,8 +41,11 @@ type Config struct {
 	Center string
 	// DataDir is the data folder. New locks it for this process.
 	DataDir string
-	// Sources are the cluster's sources by name.
+	// Sources are the configured sources by name.
 	Sources map[string]source.Source
+	// Registries says that the caller adds the sources of Registries at run time. The agent then empties no feed of an unknown source until
+	// the caller has called RegistriesKnown.
+	Registries bool
 	// Servers are the federation's servers, the nearest first. The agent publishes the feeds to the nearest one that answers.
 	Servers []feed.Peer
 	// Relays are the relays of the cluster. The agent publishes the feeds to each of them directly.
@@ -71,7 +75,7 @@ func (c Config) Validate() error {
 		process.Required("cluster", c.Cluster),
 		process.Required("dataDir", c.DataDir),
 	}
-	if len(c.Sources) == 0 {
+	if len(c.Sources) == 0 && !c.Registries {
 		errs = append(errs, errors.New("sources: must name at least one source"))
 	}
 	for name := range c.Sources {
@@ -102,6 +106,8 @@ type breakage struct {
 	beginEmpty planted.Fault
 	// deafToAhead ignores the positions of readers that are ahead.
 	deafToAhead planted.Fault
+	// retireUnknown empties feeds before the agent knows its Registries.
+	retireUnknown planted.Fault
 }
 
 // Agent is the writer of one cluster's feeds.
@@ -111,18 +117,30 @@ type Agent struct {
 	dir       *process.DataDir
 	set       *feed.Set
 	publisher *feed.Publisher
-	sources   []*running
-	reports   *writer
-	level     *estateLevel
-	declared  declaration
-	allowed   allowance
-	fatal     chan error
+	// sources are the configured ones.
+	sources  []*running
+	reports  *writer
+	level    *estateLevel
+	declared declaration
+	allowed  allowance
+	fatal    chan error
+	// begun is closed when the feed of reports has begun.
+	begun chan struct{}
+	// registriesKnown is set by RegistriesKnown.
+	registriesKnown atomic.Bool
 
 	incarnations *incarnations
 	// run identifies this process among all agents that write for the same cluster.
 	run rivals.Run
 
+	// changing is held while a source is added or removed, and while feeds are retired. So no feed is emptied after it got a source.
+	changing sync.Mutex
+
 	mu sync.Mutex // guards the fields below
+	// added are the sources of Registries by name.
+	added map[string]*running
+	// writable is the level that new writers begin with.
+	writable uint32
 	// retired are the writers of feeds whose source is no longer configured. These feeds are empty.
 	retired map[feed.ID]*writer
 	// warnings are the warnings of servers and relays, with the time of the last one.
@@ -135,6 +153,8 @@ type running struct {
 	source source.Source
 	writer *writer
 	report *report
+	// isNew says that the source was added after the agent knew its Registries. So it has nothing to continue from an earlier process.
+	isNew bool
 }
 
 // New locks the data folder, and Run releases it. If another agent uses the folder, or another version wrote it, the error is a
@@ -152,7 +172,11 @@ func newAgent(cfg Config, broken breakage) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Agent{cfg: cfg, broken: broken, dir: dir, fatal: make(chan error, 1), retired: map[feed.ID]*writer{}, warnings: map[string]time.Time{}}
+	a := &Agent{
+		cfg: cfg, broken: broken, dir: dir, fatal: make(chan error, 1), begun: make(chan struct{}),
+		added: map[string]*running{}, retired: map[feed.ID]*writer{}, warnings: map[string]time.Time{},
+	}
+	a.registriesKnown.Store(!cfg.Registries || broken.retireUnknown.Active())
 	if err := a.assemble(); err != nil {
 		dir.Close()
 		return nil, err
@@ -176,6 +200,7 @@ func (a *Agent) assemble() (err error) {
 	if a.cfg.Intent == nil {
 		allowed = level.Known
 	}
+	a.writable = allowed
 	a.reports = a.newWriter(model.ReportsFeed(a.cfg.Cluster), allowed)
 	for name, src := range a.cfg.Sources {
 		a.sources = append(a.sources, &running{
@@ -202,6 +227,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	if err := a.beginReports(); err != nil {
 		return err
 	}
+	close(a.begun)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.set.Run(ctx) })
 	group.Go(func() error { return a.publisher.Run(ctx) })
@@ -226,7 +252,7 @@ func (a *Agent) Run(ctx context.Context) error {
 
 // beginReports begins the feed of reports. Its content comes from the agent itself, so it needs no answer of a registry.
 func (a *Agent) beginReports() error {
-	run, err := runRecord(a.run)
+	run, err := runRecord(a.run, a.registriesKnown.Load())
 	if err != nil {
 		return err
 	}
@@ -249,7 +275,7 @@ func (a *Agent) read(ctx context.Context, r *running) {
 		if a.broken.beginEmpty.Active() {
 			_ = r.writer.replace(nil)
 		}
-		last := func(ctx context.Context) ([]*feed.Record, error) { return a.last(ctx, r.writer) }
+		last := func(ctx context.Context) ([]*feed.Record, error) { return a.last(ctx, r) }
 		delivered := func() func() bool { return a.delivered(r.writer) }
 		err := r.source.Run(ctx, &sink{writer: r.writer, report: r.report, last: last, delivered: delivered})
 		if ctx.Err() != nil {
@@ -314,6 +340,9 @@ func (a *Agent) writers() []*writer {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for _, r := range a.added {
+		all = append(all, r.writer)
+	}
 	return slices.AppendSeq(all, maps.Values(a.retired))
 }
 

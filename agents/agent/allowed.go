@@ -58,7 +58,7 @@ func (a *Agent) checkAllowed() {
 
 // published yields the records of all sources.
 func (a *Agent) published(yield func(*feed.Record) bool) {
-	for _, r := range a.sources {
+	for _, r := range a.allSources() {
 		for record := range r.writer.log.All() {
 			if !yield(record) {
 				return

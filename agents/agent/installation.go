@@ -41,7 +41,9 @@ func states(run rivals.Run, peers []feed.Peer) []feed.Peer {
 }
 
 // runRecord returns the record in the cluster's reports that names the run that writes its feeds.
-func runRecord(run rivals.Run) (feed.Change, error) {
-	value, err := model.Encode(&modelpb.Agent{Installation: run.Installation, Run: run.Process, Transitions: run.Transitions})
+func runRecord(run rivals.Run, registriesKnown bool) (feed.Change, error) {
+	value, err := model.Encode(&modelpb.Agent{
+		Installation: run.Installation, Run: run.Process, Transitions: run.Transitions, RegistriesUnknown: !registriesKnown,
+	})
 	return feed.Change{Kind: model.KindAgent, Key: model.AgentKey, Value: value}, err
 }

@@ -86,6 +86,9 @@ func (a *Agent) applyLevel(b feed.Batch) {
 		return
 	}
 	a.cfg.Log.Info("the level of the estate has changed", "level", a.level.Level)
+	a.mu.Lock()
+	a.writable = a.level.Level
+	a.mu.Unlock()
 	for _, w := range a.writers() {
 		if err := w.setLevel(a.level.Level); err != nil {
 			a.cfg.Log.Error("can't write the feed for the new level: it stays as it is", "feed", w.log.ID(), "level", a.level.Level, "error", err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
 )
 
@@ -40,7 +39,7 @@ func (a *Agent) maintain(ctx context.Context) {
 			a.checkAllowed()
 			check = time.Now().Add(allowedHolds * a.heartbeat())
 		}
-		if a.Ready() == nil {
+		if a.registriesKnown.Load() && !slices.ContainsFunc(a.allSources(), func(r *running) bool { return r.ready() != nil }) {
 			answered++
 		}
 		// After the second heartbeat, readers have the content of the sources.
@@ -56,6 +55,11 @@ func (a *Agent) heartbeat() time.Duration { return cmp.Or(a.cfg.Heartbeat, time.
 // retire empties the feeds of this cluster whose sources are not configured. It finds them in the file of incarnations, and at the
 // servers. Without this, readers would keep their last content for ever.
 func (a *Agent) retire() {
+	if !a.registriesKnown.Load() {
+		return
+	}
+	a.changing.Lock()
+	defer a.changing.Unlock()
 	ids := a.incarnations.feeds()
 	if a.cfg.Intent != nil {
 		for _, server := range a.cfg.Intent.Status() {
@@ -69,8 +73,8 @@ func (a *Agent) retire() {
 		if !ok || cluster != a.cfg.Cluster || source == model.ReportsSource || a.cfg.Sources[source] != nil || a.writerOf(id) != nil {
 			continue
 		}
-		w := a.newWriter(id, level.Known)
 		a.mu.Lock()
+		w := a.newWriter(id, a.writable)
 		a.retired[id] = w
 		a.mu.Unlock()
 		a.cfg.Log.Info("emptying the feed of a source that is no longer configured", "feed", id)

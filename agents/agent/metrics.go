@@ -28,7 +28,7 @@ func (n numbers) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (n numbers) Collect(out chan<- prometheus.Metric) {
 	one := map[bool]float64{true: 1}
-	for _, r := range n.sources {
+	for _, r := range n.allSources() {
 		s := r.status()
 		gauge := func(d *prometheus.Desc, v float64) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, r.name)

@@ -21,11 +21,12 @@ var errNoCopy = errors.New("no server and no relay answers")
 
 // last returns the last content of a source's feed: what this process wrote, or else the copy of servers and relays from an earlier
 // process.
-func (a *Agent) last(ctx context.Context, w *writer) ([]*feed.Record, error) {
-	if w.log.Position().IsZero() {
-		return a.recall(ctx, w.log.ID())
+func (a *Agent) last(ctx context.Context, r *running) ([]*feed.Record, error) {
+	log := r.writer.log
+	if log.Position().IsZero() && !r.isNew {
+		return a.recall(ctx, log.ID())
 	}
-	records, _ := w.log.Picture()
+	records, _ := log.Picture()
 	return records, nil
 }
 

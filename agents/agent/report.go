@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"google.golang.org/protobuf/proto"
+
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
@@ -128,14 +130,32 @@ func (r *report) state() modelpb.SourceState {
 // is not written again. Any goroutine may call ReportStore. It fails with feed.ErrNotWriter until Run has begun the feed; then call
 // it again.
 func (a *Agent) ReportStore(store string, report *modelpb.StoreReport) error {
-	change := feed.Change{Kind: model.KindStoreReport, Key: store}
 	if report != nil {
 		report.Error = strings.ToValidUTF8(report.Error[:min(len(report.Error), maxError)], "")
-		var err error
+	}
+	return a.writeReport(model.KindStoreReport, store, report)
+}
+
+// ReportFindings writes the findings of a member's keeper to the feed of reports, as ReportStore does for its report. Below level 4 the feed
+// doesn't have the record.
+func (a *Agent) ReportFindings(store string, findings *modelpb.StoreFindings) error {
+	return a.writeReport(model.KindStoreFindings, store, findings)
+}
+
+// ReportShift writes the report about a running shift to the feed of reports, as ReportStore does for a store. Below level 4 the feed
+// doesn't have the record.
+func (a *Agent) ReportShift(shift string, report *modelpb.ShiftReport) error {
+	return a.writeReport(model.KindShiftReport, shift, report)
+}
+
+// writeReport checks a report, and writes it to the feed of reports. A nil pointer deletes the record.
+func (a *Agent) writeReport(kind, key string, report proto.Message) (err error) {
+	change := feed.Change{Kind: kind, Key: key}
+	if report.ProtoReflect().IsValid() {
 		if change.Value, err = model.Encode(report); err != nil {
 			return err
 		}
-		if err := model.Check(change.Kind, change.Key, change.Value); err != nil {
+		if err := model.Check(kind, key, change.Value); err != nil {
 			return err
 		}
 	}

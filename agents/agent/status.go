@@ -32,6 +32,8 @@ type SourceStatus struct {
 	Name string `json:"name"`
 	// Answered says that the source has delivered its whole content since the agent started.
 	Answered bool `json:"answered"`
+	// Stopped says that the source has returned, and has not answered again since.
+	Stopped bool `json:"stopped,omitempty"`
 	// State is WAITING, READ, REFUSED or LOST, as in the source's report.
 	State     string `json:"state"`
 	Error     string `json:"error,omitempty"`
@@ -45,7 +47,7 @@ type SourceStatus struct {
 func (a *Agent) Status() Status {
 	s := Status{Cluster: a.cfg.Cluster, Undeclared: a.declared.missing.Load(), Refused: a.refused(), Feeds: a.set.Report(), Peers: a.publisher.Status(), Warnings: a.recentWarnings(),
 		Unsaved: a.incarnations.problem()}
-	for _, r := range a.sources {
+	for _, r := range a.allSources() {
 		source := r.status()
 		id := r.writer.log.ID()
 		if why, refused := refusal(s.Peers, id); refused && source.Error == "" && !taken(s.Peers[:len(a.cfg.Servers)], id) {
@@ -72,7 +74,7 @@ func (a *Agent) delivered(w *writer) func() bool {
 	}
 }
 
-// Ready returns an error until every source has answered.
+// Ready returns an error until every configured source has answered. Registries don't count, so that a broken one can't make the agent unready.
 func (a *Agent) Ready() error {
 	for _, r := range a.sources {
 		if err := r.ready(); err != nil {
@@ -86,7 +88,7 @@ func (r *running) status() SourceStatus {
 	r.report.mu.Lock()
 	defer r.report.mu.Unlock()
 	s := SourceStatus{
-		Name: r.name, Answered: r.report.answered, Services: r.report.services, Endpoints: r.report.endpoints,
+		Name: r.name, Answered: r.report.answered, Stopped: r.report.stopped != nil, Services: r.report.services, Endpoints: r.report.endpoints,
 		State: strings.TrimPrefix(r.report.state().String(), "SOURCE_STATE_"),
 	}
 	if err := r.report.trouble(); err != nil {

@@ -3,11 +3,12 @@ package imports
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"reflect"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
@@ -17,14 +18,16 @@ import (
 
 	"pentad.dev/pentad/agents/intent"
 	"pentad.dev/pentad/agents/kubernetes"
+	"pentad.dev/pentad/agents/mirror"
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/discovery"
-	"pentad.dev/pentad/federation/discovery/upstream"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/tiers"
 )
+
+// completeEvery is how often an Importer checks whether the catalog has become complete.
+const completeEvery = 100 * time.Millisecond
 
 // Config is what an Importer needs.
 type Config struct {
@@ -37,16 +40,13 @@ type Config struct {
 	Sinks []Sink
 	// Intent has the Cluster, whose spec says what is imported.
 	Intent source.Intent
-	// Servers are the federation's servers, the preferred ones first.
-	Servers []feed.Peer
-	// Own are the feeds that the agent writes, and OwnReady returns nil once they have all that the cluster exports.
-	Own      *feed.Set
+	// Catalog is the agent's copy of the catalog.
+	Catalog *mirror.Mirror
+	// OwnReady returns nil once the agent's feeds have all that the cluster exports.
 	OwnReady func() error
 	// Active reports whether this replica may write.
 	Active func() bool
-	// Dial opens connections; nil: TCP.
-	Dial feed.Dialer
-	Log  *slog.Logger
+	Log    *slog.Logger
 }
 
 // Importer writes the estate's services through each sink that the Cluster switches on, and deletes the objects of the others.
@@ -55,8 +55,8 @@ type Importer struct {
 	targets []*target
 	// news gets a value when a choice changes, or the catalog becomes complete.
 	news chan struct{}
-	// reader has the estate's services; nil: nothing is imported.
-	reader atomic.Pointer[discovery.Reader]
+	// complete says that the catalog is read, and has been complete since then.
+	complete atomic.Bool
 }
 
 // target connects the writer of one sink to the catalog.
@@ -112,11 +112,7 @@ func (i *Importer) follow(ctx context.Context) error {
 			end()
 			end = func() {}
 			if importing = wanted; importing {
-				stop, err := i.discover(ctx)
-				if err != nil {
-					return err
-				}
-				end = stop
+				end = i.discover(ctx)
 			}
 		}
 		for _, t := range i.targets {
@@ -163,69 +159,59 @@ func (t *target) choose(spec *v1alpha1.ClusterSpec) (err error) {
 	return nil
 }
 
-// copies are those of an upstream. They are complete once the agent's own feeds are.
-type copies struct {
-	*upstream.Upstream
-	own func() error
-}
-
-func (c copies) Ready() error { return errors.Join(c.own(), c.Upstream.Ready()) }
-
-// discover reads the estate's services until end is called. The copies are in memory only: an agent that starts while no server answers
-// leaves the cluster as it is.
-func (i *Importer) discover(ctx context.Context) (end func(), err error) {
-	up, err := upstream.New(upstream.Config{
-		Servers: i.cfg.Servers, Cluster: i.cfg.Cluster, Dialer: i.cfg.Dial, Log: i.cfg.Log,
-		Authorize: func(_ context.Context, id feed.ID) error {
-			return fmt.Errorf("an agent takes no feeds, such as %s", id)
-		},
-	})
-	if err != nil {
-		return nil, err
-	}
-	reader := discovery.New(discovery.Config{
-		Feeds: copies{up, i.cfg.OwnReady}, Own: i.cfg.Own, Cluster: i.cfg.Cluster, Log: i.cfg.Log,
-	})
-	i.reader.Store(reader)
+// discover reads the estate's services until end is called.
+func (i *Importer) discover(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return up.Run(ctx) })
-	group.Go(func() error { return reader.Run(ctx, i.update) })
+	var running sync.WaitGroup
+	running.Go(func() { i.cfg.Catalog.Follow(ctx, i.update) })
+	running.Go(func() { i.awaitComplete(ctx) })
 	return func() {
 		cancel()
-		if err := group.Wait(); err != nil {
-			i.cfg.Log.Error("the estate's services were not read any more", "error", err)
+		running.Wait()
+		i.complete.Store(false)
+	}
+}
+
+// awaitComplete waits until a server has sent the catalog, and the agent's own sources have answered. A copy from disk isn't enough,
+// because the objects in the cluster may be newer.
+func (i *Importer) awaitComplete(ctx context.Context) {
+	tick := time.NewTicker(completeEvery)
+	defer tick.Stop()
+	for i.cfg.Catalog.State() != mirror.Fresh || i.cfg.OwnReady() != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
 		}
-		i.reader.Store(nil)
-	}, nil
+	}
+	i.complete.Store(true)
+	i.notify()
 }
 
 // update takes a step of the catalog.
-func (i *Importer) update(u discovery.Update) error {
-	if u.First {
-		i.notify() // the writers ask the reader, which is ready only after this call
-		return nil
+func (i *Importer) update(u mirror.Update) {
+	if u.Whole {
+		i.notify()
+		return
 	}
 	for _, t := range i.targets {
 		if !t.chosen.Load().on() {
 			continue
 		}
-		for _, name := range u.Changed {
+		for name := range u.Services {
 			if at, ok := ObjectName(name); ok {
 				t.writer.Changed(at)
 			}
 		}
 	}
-	return nil
 }
 
 // Names implements Offers.
 func (t *target) Names() (all []cache.ObjectName) {
-	chosen, reader := t.chosen.Load(), t.importer.reader.Load()
-	if !chosen.on() || reader == nil {
+	if !t.chosen.Load().on() {
 		return nil
 	}
-	reader.Read(func(c *catalog.Catalog) {
+	t.importer.cfg.Catalog.Read(func(c *catalog.Catalog) {
 		for _, name := range c.Names() {
 			if at, ok := ObjectName(name); ok {
 				all = append(all, at)
@@ -237,25 +223,27 @@ func (t *target) Names() (all []cache.ObjectName) {
 
 // Offer implements Offers.
 func (t *target) Offer(at cache.ObjectName, namespace *corev1.Namespace) (Offer, bool) {
-	chosen, reader := t.chosen.Load(), t.importer.reader.Load()
+	chosen := t.chosen.Load()
 	never := Offer{Withdrawn: func(string) bool { return true }}
 	switch {
 	case chosen == nil:
 		return Offer{}, false
 	case !chosen.on() || !chosen.namespaces.Matches(labels.Set(namespace.Labels)):
 		return never, true
-	case reader == nil || reader.Ready() != nil:
+	case !t.importer.complete.Load():
 		return Offer{}, false
 	}
 	cfg := &t.importer.cfg
 	offer := Offer{
 		View: View{Cluster: cfg.Cluster, From: cfg.From, Spread: chosen.imports.Spread, Owner: cfg.Connection.Owner()},
 		Withdrawn: func(cluster string) (is bool) {
-			reader.Read(func(c *catalog.Catalog) { is = c.Complete(cluster) })
+			cfg.Catalog.Read(func(c *catalog.Catalog) { is = c.Complete(cluster) })
 			return is
 		},
 	}
-	reader.Read(func(c *catalog.Catalog) { offer.Service, _ = c.Service(serviceName(at)) })
+	if !cfg.Catalog.Read(func(c *catalog.Catalog) { offer.Service, _ = c.Service(serviceName(at)) }) {
+		return Offer{}, false
+	}
 	if offer.Service != nil {
 		if _, ok := Importable(offer.Service); !ok {
 			return never, true

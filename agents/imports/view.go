@@ -45,7 +45,7 @@ func Importable(s *catalog.Service) (cache.ObjectName, bool) {
 }
 
 // Chosen returns the clusters to which calls of a port go: the first tier with ready endpoints. The objects have no order of preference,
-// so the others are left out. If nothing is ready, it is the first tier that has endpoints.
+// so the others are left out, and so is a side that a cutover gives no calls. If nothing is ready, it is the first tier that has endpoints.
 func (v View) Chosen(s *catalog.Service, port *modelpb.Port) []*tiers.Cluster {
 	seen := *s
 	if len(s.Conflicts) > 0 {
@@ -57,22 +57,16 @@ func (v View) Chosen(s *catalog.Service, port *modelpb.Port) []*tiers.Cluster {
 			seen.Policy.Split = s.Policy.Split
 		}
 	}
-	var first []*tiers.Cluster
-	for _, tier := range v.From.Tiers(&seen, port.GetName()) {
-		there, ready := false, false
+	all := v.From.Tiers(&seen, port.GetName())
+	for _, tier := range all {
 		for _, c := range tier.Clusters {
 			c.Endpoints = slices.DeleteFunc(c.Endpoints, func(e catalog.Endpoint) bool { return !writable(e.Address) })
-			there = there || len(c.Endpoints) > 0
-			ready = ready || slices.ContainsFunc(c.Endpoints, func(e catalog.Endpoint) bool { return e.State == modelpb.EndpointState_ENDPOINT_STATE_READY })
-		}
-		if ready {
-			return tier.Clusters
-		}
-		if there && first == nil {
-			first = tier.Clusters
 		}
 	}
-	return first
+	if nearest := tiers.Nearest(all); nearest != nil {
+		return nearest.CutOver(modelpb.EndpointState_ENDPOINT_STATE_READY)[0].Clusters
+	}
+	return nil
 }
 
 // serves reports whether a cluster serves a port under its number. The catalog also takes a port of the same name: clients of relays don't

@@ -1,5 +1,5 @@
 // Package intent follows the records of the intent that an agent needs: the estate's level, the declared centers, clusters and
-// unitizations, revoked identities, and the stores with their orders. All parts of the agent share one Follower.
+// unitizations, revoked identities, the stores with their orders, running shifts, and Registries. All parts of the agent share one Follower.
 package intent
 
 import (
@@ -68,6 +68,7 @@ func New(cfg Config) (*Follower, error) {
 	}
 	wanted := feed.NewFilter([]string{
 		v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity,
+		model.KindShift, v1alpha1.KindRegistry,
 	}, nil)
 	follower, err := feed.NewFollower(feed.FollowerConfig{
 		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience,
@@ -83,6 +84,8 @@ func validate(_ feed.ID, r *feed.Record) (err error) {
 		_, err = DecodeStore(r)
 	case model.KindStoreOrder:
 		_, err = model.DecodeStoreOrder(r.Key, r.Value)
+	case model.KindShift:
+		_, err = model.DecodeShift(r.Key, r.Value)
 	case model.KindLevel:
 		_, err = model.DecodeLevel(r.Key, r.Value)
 	case model.KindIdentity:

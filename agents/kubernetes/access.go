@@ -105,7 +105,7 @@ func (m missingRights) Error() string {
 	return fmt.Sprintf("the agent may not %s in its Kubernetes cluster: %s", strings.Join(m, ", "), remedy)
 }
 
-// MissingError says which software of others the cluster lacks, and what to do. Connection.Note reports it in these words.
+// MissingError says what the cluster lacks, such as the software of others, and what to do. Connection.Note reports it in these words.
 type MissingError string
 
 func (e MissingError) Error() string { return string(e) }

@@ -32,6 +32,8 @@ const (
 	// termFile has the transitions of the Lease with which this data folder was last in use, identityFile the replica's identity. Both
 	// stay in the folder.
 	termFile, identityFile = "lease", "replica"
+	// catalogFolder has the agent's copy of the catalog. It stays in the data folder, because it is too large for a Secret.
+	catalogFolder = "catalog"
 	// termAnnotation has the transitions with which the Secret was written.
 	termAnnotation = "pentad.dev/lease-transitions"
 )
@@ -143,6 +145,9 @@ func (s *State) files() (map[string][]byte, error) {
 			return nil // replaced meanwhile
 		}
 		name, _ := filepath.Rel(s.dir, path)
+		if name == catalogFolder {
+			return fs.SkipDir
+		}
 		if err != nil || !entry.Type().IsRegular() || !stateful(filepath.ToSlash(name)) {
 			return err
 		}

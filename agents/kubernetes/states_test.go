@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -19,6 +20,7 @@ func FuzzStatesIn(f *testing.F) {
 			{Address: "10.0.0.2", Ports: []uint32{9000, 80}, State: modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY},
 			{Address: "fd00::7", State: modelpb.EndpointState_ENDPOINT_STATE_DRAINING},
 		},
+		LaneEndpoints: []*modelpb.Endpoint{{Address: "10.0.0.3", Ports: []uint32{9000, 80}, State: modelpb.EndpointState_ENDPOINT_STATE_DRAINING}},
 	}} {
 		record, err := model.Encode(s)
 		check(f, err)
@@ -33,7 +35,7 @@ func FuzzStatesIn(f *testing.F) {
 		record, err := model.Encode(message)
 		check(t, err)
 		got, want := statesIn(record), map[string]modelpb.EndpointState{}
-		for _, e := range message.GetEndpoints() {
+		for _, e := range slices.Concat(message.GetEndpoints(), message.GetLaneEndpoints()) {
 			want[e.GetAddress()] = e.GetState()
 		}
 		if !maps.Equal(got, want) {

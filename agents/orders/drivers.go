@@ -11,7 +11,17 @@ import (
 	"pentad.dev/pentad/unitization/fence/webhook"
 )
 
-// driver creates the driver that a member names.
+// connect gives a member its keeper or its driver.
+func (o *Orders) connect(m *member) (err error) {
+	if _, database := m.spec.Driver(); database != nil {
+		m.keeper, err = o.newKeeper(m, database.Keeper)
+	} else {
+		m.driver, err = o.cfg.Driver(m.spec)
+	}
+	return err
+}
+
+// driver creates the driver of a member without a keeper.
 func (o *Orders) driver(m v1alpha1.StoreMember) (fence.Driver, error) {
 	if m.Webhook == nil {
 		return nil, errors.New("the member names no driver that this agent supports: upgrade the agent, or use the driver webhook")
@@ -25,6 +35,9 @@ func (o *Orders) driver(m v1alpha1.StoreMember) (fence.Driver, error) {
 
 // timeoutOf returns how long a call of a member's driver may take.
 func timeoutOf(m v1alpha1.StoreMember) time.Duration {
+	if _, database := m.Driver(); database != nil {
+		return keeperTimeout
+	}
 	if m.Webhook != nil && m.Webhook.Timeout != nil {
 		return m.Webhook.Timeout.Duration
 	}

@@ -50,11 +50,12 @@ func reportOf(r fence.Report) *modelpb.StoreReport {
 	return message
 }
 
-// member drives one member of a store: a fence.Runner with a clock, a goroutine and a driver.
+// member drives one member of a store: a fence.Runner with a clock, a goroutine, and either a driver or a keeper.
 type member struct {
 	store  string
 	spec   v1alpha1.StoreMember
 	driver fence.Driver
+	keeper *keeper
 	report func(string, *modelpb.StoreReport) error
 	log    *slog.Logger
 	began  time.Time
@@ -69,17 +70,20 @@ type member struct {
 }
 
 func (o *Orders) begin(ctx context.Context, store string, spec v1alpha1.StoreMember) (*member, error) {
-	driver, err := o.cfg.Driver(spec)
-	if err != nil {
+	m := &member{
+		store: store, spec: spec, report: o.cfg.Report, began: time.Now(), wake: make(chan struct{}, 1),
+		log: o.cfg.Log.With("store", store, "center", spec.Center),
+	}
+	if err := o.connect(m); err != nil {
 		return nil, err
 	}
-	m := &member{
-		store: store, spec: spec, driver: driver, report: o.cfg.Report, began: time.Now(), wake: make(chan struct{}, 1),
-		log:    o.cfg.Log.With("store", store, "center", spec.Center),
-		runner: fence.NewRunner(fence.RunnerConfig{Store: store, Member: spec.Center, Timeout: timeoutOf(spec)}),
-	}
+	m.runner = fence.NewRunner(fence.RunnerConfig{Store: store, Member: spec.Center, Timeout: timeoutOf(spec), Keeper: m.keeper != nil})
 	ctx, m.cancel = context.WithCancel(ctx)
 	m.over.Go(func() { m.run(ctx) })
+	if k := m.keeper; k != nil {
+		m.over.Go(func() { k.watch(ctx) })
+		m.over.Go(func() { k.findings.run(ctx) })
+	}
 	return m, nil
 }
 
@@ -90,6 +94,9 @@ func (m *member) drives(spec v1alpha1.StoreMember) bool { return reflect.DeepEqu
 func (m *member) end() {
 	m.cancel()
 	m.over.Wait()
+	if m.keeper != nil {
+		m.keeper.client.Close()
+	}
 	if closing, ok := m.driver.(interface{ Close() }); ok {
 		closing.Close()
 	}
@@ -97,11 +104,20 @@ func (m *member) end() {
 
 func (m *member) now() time.Duration { return time.Since(m.began) }
 
-// setOrder sets the order in force. Nil: there is none.
-func (m *member) setOrder(o *fence.Order) {
+// see applies what the intent says about the member's store.
+func (m *member) see(intent storeIntent) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if o != nil && (m.order == nil || *o != *m.order) {
+	if m.keeper != nil {
+		m.keeper.see(intent)
+	} else {
+		m.setOrder(intent.order)
+	}
+}
+
+// setOrder sets the order in force. Nil: there is none. The caller holds the lock.
+func (m *member) setOrder(o *fence.Order) {
+	if o != nil && o.Token > 0 && (m.order == nil || *o != *m.order) {
 		m.log.Info("received an order", "action", o.Action.String(), "member", o.Member, "token", o.Token,
 			"switchover", o.Switchover, "step", o.Step, "position", o.Position.String())
 	}
@@ -152,13 +168,25 @@ func (m *member) call(ctx context.Context, call *fence.Attempt) context.CancelFu
 	ctx, cancel := context.WithTimeout(ctx, call.Timeout)
 	m.over.Go(func() {
 		defer cancel()
-		state, err := fence.Call(ctx, m.driver, call.Action, call.Request)
+		state, err := m.ask(ctx, call)
 		m.mu.Lock()
 		defer m.mu.Unlock()
+		done := m.runner.Done()
 		m.runner.Answered(call.ID, state, err, m.now())
 		m.poke()
+		if m.keeper != nil && (m.runner.Done() != done || m.runner.Progress() != "") {
+			m.keeper.findings.refresh()
+		}
 	})
 	return cancel
+}
+
+// ask makes one call of the keeper or the driver.
+func (m *member) ask(ctx context.Context, call *fence.Attempt) (fence.State, error) {
+	if m.keeper != nil {
+		return m.keeper.call(ctx, call.Action)
+	}
+	return fence.Call(ctx, m.driver, call.Action, call.Request)
 }
 
 // writeReport writes the report if it has changed. It returns false if that failed.
@@ -188,8 +216,8 @@ func (m *member) writeReport() bool {
 func (m *member) status() MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := MemberStatus{Store: m.store, Member: m.spec.Center, Report: m.runner.Report()}
-	if m.order != nil {
+	s := MemberStatus{Store: m.store, Member: m.spec.Center, Report: m.runner.Report(), Progress: m.runner.Progress()}
+	if m.order != nil && m.order.Token > 0 {
 		s.Order = fmt.Sprintf("%s, step %d of switchover %s, token %d",
 			m.order.Action, m.order.Step, m.order.Switchover, m.order.Token)
 		s.Concerned = m.order.For(m.spec.Center)

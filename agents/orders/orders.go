@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/agents/intent"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/process"
@@ -26,9 +27,15 @@ type Config struct {
 	// Report writes the report of a member under the name of its Store. Nil deletes the report. If Report fails, it is soon called
 	// again.
 	Report func(store string, report *modelpb.StoreReport) error
-	// Driver creates the driver that a member names. Nil: use the built-in drivers.
+	// ReportFindings does the same with the findings of a member's keeper.
+	ReportFindings func(store string, findings *modelpb.StoreFindings) error
+	// Identity is the agent's identity at keepers. Servers sign the tasks for keepers; the preferred ones come first. If these fields or
+	// ReportFindings are missing, Orders drives only webhooks.
+	Identity *identity.Source
+	Servers  []feed.Peer
+	// Driver creates the driver of a member without a keeper. Nil: use the driver webhook.
 	Driver func(member v1alpha1.StoreMember) (fence.Driver, error)
-	// Dial opens connections to webhooks; nil: TCP.
+	// Dial opens connections to webhooks, keepers and servers; nil: TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	Log  *slog.Logger
 }
@@ -50,7 +57,8 @@ func (c Config) Validate() error {
 
 // Orders carries out the StoreOrders of one cluster.
 type Orders struct {
-	cfg Config
+	cfg    Config
+	signer *signer
 
 	mu      sync.Mutex
 	stores  map[string]*v1alpha1.Store
@@ -68,6 +76,10 @@ func New(cfg Config) (*Orders, error) {
 	o := &Orders{
 		cfg: cfg, stores: map[string]*v1alpha1.Store{}, orders: map[string]*modelpb.StoreOrder{},
 		members: map[string]*member{}, problems: map[string]string{},
+	}
+	var err error
+	if o.signer, err = newSigner(cfg.Servers, cfg.Dial); err != nil {
+		return nil, err
 	}
 	if cfg.Driver == nil {
 		o.cfg.Driver = o.driver
@@ -107,7 +119,7 @@ func (o *Orders) take(ctx context.Context, batch feed.Batch) {
 		}
 	}
 	for name := range concerned {
-		o.update(ctx, name)
+		o.update(ctx, name, batch.To)
 	}
 }
 
@@ -133,8 +145,8 @@ func (o *Orders) record(r *feed.Record) (err error) {
 	return err
 }
 
-// update starts, changes or stops the driver of this cluster's member of a store.
-func (o *Orders) update(ctx context.Context, store string) {
+// update starts, changes or stops the driver of this cluster's member of a store. at is the position of the intent.
+func (o *Orders) update(ctx context.Context, store string, at feed.Position) {
 	var wanted *v1alpha1.StoreMember
 	if s := o.stores[store]; s != nil {
 		i := slices.IndexFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Cluster == o.cfg.Cluster })
@@ -146,6 +158,11 @@ func (o *Orders) update(ctx context.Context, store string) {
 	if running != nil && (wanted == nil || !running.drives(*wanted)) {
 		running.end()
 		delete(o.members, store)
+		if running.keeper != nil {
+			if err := o.cfg.ReportFindings(store, nil); err != nil {
+				o.cfg.Log.Warn("can't delete the findings of a store's member", "store", store, "error", err)
+			}
+		}
 		if wanted == nil {
 			if err := o.cfg.Report(store, nil); err != nil {
 				o.cfg.Log.Warn("can't delete the report of a store's member", "store", store, "error", err)
@@ -166,7 +183,7 @@ func (o *Orders) update(ctx context.Context, store string) {
 		}
 		o.members[store] = running
 	}
-	running.setOrder(orderOf(o.orders[store]))
+	running.see(storeIntent{store: o.stores[store], order: orderOf(o.orders[store]), at: at})
 }
 
 // stop stops all members.
@@ -176,4 +193,5 @@ func (o *Orders) stop() {
 	for _, m := range o.members {
 		m.end()
 	}
+	o.signer.close()
 }

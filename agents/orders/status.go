@@ -26,6 +26,8 @@ type MemberStatus struct {
 	Order string `json:"order,omitempty"`
 	// Concerned says that the order is for this member.
 	Concerned bool `json:"concerned"`
+	// Progress describes the step that the member's keeper is working on.
+	Progress string `json:"progress,omitempty"`
 	// Report is the last report about the member.
 	Report fence.Report `json:"report"`
 }

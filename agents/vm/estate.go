@@ -155,13 +155,20 @@ func (e *estate) check(i *running, c *Check) {
 		return
 	}
 	ctx, cancel := context.WithCancel(e.ctx)
-	m := &monitor{check: *c, service: i.service, target: target, slots: e.slots, out: e.verdicts, stop: cancel}
+	m := &monitor{check: *c, service: i.service, target: target, slots: e.slots, stop: cancel}
 	if m.healthy, m.known = e.states.before[i.service][target]; m.known {
 		i.judged, i.healthy = true, m.healthy
 		e.states.set(i.service, target, m.healthy)
 	}
 	i.monitor, e.byMonitor[m] = m, i
-	e.monitors.Go(func() { m.run(ctx) })
+	e.monitors.Go(func() {
+		m.run(ctx, func(v verdict) {
+			select {
+			case e.verdicts <- v:
+			case <-ctx.Done():
+			}
+		})
+	})
 }
 
 func (e *estate) unmonitor(i *running) {

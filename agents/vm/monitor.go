@@ -28,13 +28,12 @@ type monitor struct {
 	known, healthy bool
 	// slots limits how many checks of the source run at once.
 	slots *slots
-	out   chan<- verdict
 	stop  context.CancelFunc
 }
 
 // run checks the instance until ctx ends, beginning at once, and sends its first verdict and each change. The first check decides
 // alone, as in Envoy: the thresholds prevent flapping, and a new instance must not wait for them.
-func (m *monitor) run(ctx context.Context) {
+func (m *monitor) run(ctx context.Context, send func(verdict)) {
 	p := newProbe(m.check, m.target)
 	defer p.close()
 	judge := judge{check: m.check, heard: m.known, healthy: m.healthy}
@@ -46,11 +45,7 @@ func (m *monitor) run(ctx context.Context) {
 		if isShortage(err) {
 			m.slots.noteShortage(err)
 		} else if judge.add(err) {
-			select {
-			case m.out <- verdict{m, judge.healthy, err}:
-			case <-ctx.Done():
-				return
-			}
+			send(verdict{m, judge.healthy, err})
 		}
 		if m.slots.scarce() {
 			p.close()

@@ -96,6 +96,9 @@ protocols need a Store with holdsPermit.
 With --inbound and --access SERVICE, Envoy passes on only the calls that spec.access in the service's policy allows, and refuses
 every call without it. For a service without units, add --no-guard.
 
+With --inbound and --shed, the sidecar limits the requests in flight, and refuses the least important ones when the application is
+overloaded. This works with and without the guard.
+
 With certificates, the command also writes two small files, certificate.json and authorities.json, into the folder in --secrets. They
 make Envoy read certificates again that were replaced. Relative paths begin in the folder in which Envoy starts.`,
 		Args: exactArgs(),
@@ -118,7 +121,8 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringArrayVar(&config.Dubbo, "dubbo", nil, "`PORT=SERVICE:PORT-NAME` for a service over Dubbo; may be repeated")
 	flags.StringArrayVar(&config.Inbound, "inbound", nil, "`PUBLIC=PRIVATE`: the addresses of Envoy and the application for a port of the application; may be repeated")
 	flags.StringVar(&config.Access, "access", "", "the `service` whose access rules apply at the ports in --inbound")
-	flags.BoolVar(&config.NoGuard, "no-guard", false, "with --access: don't ask a sidecar about writes, for a service without units or with its own guard")
+	flags.BoolVar(&config.NoGuard, "no-guard", false, "with --access or --shed: don't ask a sidecar about writes, for a service without units or with its own guard")
+	flags.BoolVar(&config.Shed, "shed", false, "let the sidecar shed overload by importance at the ports in --inbound")
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")
 	return cmd

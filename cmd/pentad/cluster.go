@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/agents/autoscaling"
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -21,6 +23,9 @@ import (
 
 // imageAnnotation of a Cluster is the name of the image that its last manifest had, where one was named.
 const imageAnnotation = "pentad.dev/image"
+
+// externalMetricsAnnotation of a Cluster is "true" if its manifests let the agent serve external metrics.
+const externalMetricsAnnotation = "pentad.dev/external-metrics"
 
 func newClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -79,6 +84,7 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 	config := manifest.Config{
 		Cluster: cluster.Name, Place: process.Place{Region: center.Spec.Region, Center: center.Name}, Image: image,
 		Imports: cluster.Spec.Imports != nil, ServiceEntries: cluster.Spec.ServiceEntries != nil,
+		ExternalMetrics: cluster.Annotations[externalMetricsAnnotation] == "true",
 	}
 	for _, m := range members.Members {
 		if m.Wanted != "removed" && m.GRPC != "" {
@@ -143,7 +149,7 @@ func noTokens() manifest.Tokens {
 
 func newClusterUpgradeCommand() *cobra.Command {
 	var api apiFlags
-	var image string
+	var kept keptFlags
 	var relayTokens bool
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME",
@@ -163,7 +169,9 @@ servers as they are now. kubectl replaces one pod after the other; the agent and
 			if err != nil {
 				return err
 			}
-			config, err := manifestOf(ctx, c, cluster, image)
+			wanted := cluster.DeepCopy()
+			kept.annotate(wanted)
+			config, err := manifestOf(ctx, c, wanted, kept.image)
 			if err != nil {
 				return err
 			}
@@ -173,31 +181,56 @@ servers as they are now. kubectl replaces one pod after the other; the agent and
 					return err
 				}
 			}
-			if err := keepImage(ctx, c, cluster, image); err != nil {
-				return err
+			if !maps.Equal(wanted.Annotations, cluster.Annotations) {
+				if _, err := c.Clusters().Update(ctx, wanted, metav1.UpdateOptions{}); err != nil {
+					return err
+				}
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s gets the image %s\n", cluster.Name, config.Image)
+			kept.writeHint(cmd.ErrOrStderr(), cluster.Name)
 			return writeManifest(cmd.OutOrStdout(), config)
 		},
 	}
 	api.register(cmd)
-	imageFlag(cmd, &image)
+	kept.register(cmd)
 	cmd.Flags().BoolVar(&relayTokens, "relay-tokens", false, "with new tokens for the relays, as after the loss of a relay's volume")
 	return cmd
 }
 
-func imageFlag(cmd *cobra.Command, image *string) {
-	cmd.Flags().StringVar(image, "image", "", "the `name` of the container image; empty: that of this version, where the cluster's last one was")
+// keptFlags are the options of a manifest that annotations of the Cluster keep for the next upgrade.
+type keptFlags struct {
+	image           string
+	externalMetrics bool
+	// given reports whether the command line has a flag.
+	given func(name string) bool
 }
 
-// keepImage notes the name of the image for the next upgrade.
-func keepImage(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster, image string) error {
-	if image == "" || cluster.Annotations[imageAnnotation] == image {
-		return nil
+func (f *keptFlags) register(cmd *cobra.Command) {
+	all := cmd.Flags()
+	all.StringVar(&f.image, "image", "", "the `name` of the container image; empty: that of this version, where the cluster's last one was")
+	all.BoolVar(&f.externalMetrics, "external-metrics", false,
+		"serve the planned load of TrafficShifts to HorizontalPodAutoscalers, until an upgrade has --external-metrics=false")
+	f.given = all.Changed
+}
+
+// annotate writes the flags that are given into a Cluster.
+func (f *keptFlags) annotate(cluster *v1alpha1.Cluster) {
+	if f.image != "" {
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, imageAnnotation, f.image)
 	}
-	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, imageAnnotation, image)
-	_, err := c.Clusters().Update(ctx, cluster, metav1.UpdateOptions{})
-	return err
+	if f.externalMetrics {
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, externalMetricsAnnotation, "true")
+	} else if f.given("external-metrics") {
+		delete(cluster.Annotations, externalMetricsAnnotation)
+	}
+}
+
+// writeHint says where a refusal of external metrics appears. This command has no access to the cluster, so only the agent can refuse.
+func (f *keptFlags) writeHint(out io.Writer, cluster string) {
+	if f.externalMetrics {
+		fmt.Fprintf(out, "If another server such as KEDA serves external metrics there, the agent leaves it in place, and `kubectl describe cluster %s` "+
+			"names it. Let that server read the Prometheus metric %s instead.\n", cluster, autoscaling.Metric)
+	}
 }
 
 func writeManifest(out io.Writer, config manifest.Config) error {

@@ -90,6 +90,14 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 	if strings.Contains(upgrade, "stringData") {
 		t.Error("an upgrade has tokens")
 	}
+	for _, step := range []struct {
+		flag string
+		want bool
+	}{{"--relay-tokens=false", false}, {"--external-metrics", true}, {"--relay-tokens=false", true}, {"--external-metrics=false", false}} {
+		if got := strings.Contains(a.pentad("cluster", "upgrade", "hz-a-k8s", step.flag), "externalMetrics: 0.0.0.0:7502"); got != step.want {
+			t.Errorf("with %s, the agent serves external metrics: %t, want %t", step.flag, got, step.want)
+		}
+	}
 	if secretFile(t, a.pentad("cluster", "upgrade", "hz-a-k8s", "--relay-tokens"), "pentad-relay-join", "relay-1.token") == "" {
 		t.Error("the relays get no new tokens")
 	}

@@ -36,8 +36,8 @@ type joinFlags struct {
 	imports, istio        bool
 	namespaces, addresses []string
 	network               string
-	image                 string
 	dryRun                bool
+	keptFlags
 }
 
 func newClusterJoinCommand() *cobra.Command {
@@ -77,7 +77,7 @@ The tokens can be used once, within an hour. Until the agent has connected, the 
 	all.StringSliceVar(&flags.namespaces, "allow-namespaces", nil, "the only `namespaces` whose services the cluster may publish")
 	all.StringSliceVar(&flags.addresses, "allow-addresses", nil, "the only `ranges` that its endpoints may have, as those of its pods: 10.1.0.0/16")
 	all.StringVar(&flags.network, "network", "", "the `name` of the cluster's network, if clusters elsewhere don't reach its pods directly")
-	imageFlag(cmd, &flags.image)
+	flags.register(cmd)
 	all.BoolVar(&flags.dryRun, "dry-run", false, "change nothing, and show the Cluster and the manifest")
 	return cmd
 }
@@ -130,9 +130,7 @@ func (f *joinFlags) declare(cluster *v1alpha1.Cluster) {
 	if f.network != "" {
 		spec.Network = f.network
 	}
-	if f.image != "" {
-		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, imageAnnotation, f.image)
-	}
+	f.annotate(cluster)
 }
 
 // join declares a cluster and returns what its manifest holds.
@@ -178,6 +176,7 @@ func (f *joinFlags) join(ctx context.Context, out io.Writer, c *client.Client, n
 	config.Tokens = tokens
 	fmt.Fprintf(out, "cluster %s is declared in center %s. Apply the manifest there before %s, with the image %s.\n", name, f.center, until, config.Image)
 	writeHints(out, wanted)
+	f.writeHint(out, name)
 	return config, nil
 }
 

@@ -12,9 +12,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/agents"
+	"pentad.dev/pentad/agents/dns"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/sidecar"
+	"pentad.dev/pentad/unitization/fence/mysql"
+	"pentad.dev/pentad/unitization/fence/patroni"
+	"pentad.dev/pentad/unitization/fence/postgres"
+	"pentad.dev/pentad/unitization/fence/quorum"
+	"pentad.dev/pentad/unitization/keeper"
 	relay "pentad.dev/pentad/xds-relay"
 	"pentad.dev/pentad/xds-relay/upstreams"
 )
@@ -23,7 +29,10 @@ import (
 func pages(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, name := range []string{"install.md", "data-planes.md", "upstreams.md"} {
+	for _, name := range []string{
+		"install.md", "data-planes.md", "upstreams.md", "dns.md", "http.md",
+		"stores/keeper.md", "stores/postgres.md", "stores/mariadb.md", "stores/etcd.md", "stores/patroni.md",
+	} {
 		page, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
 		if err != nil {
 			t.Fatal(err)
@@ -38,6 +47,7 @@ func TestDocumentedConfigurationsAreTaken(t *testing.T) {
 	page := pages(t)
 	for begin, config := range map[string]process.Validator{
 		"name: hz-a ": &server.Config{}, "# relay.yaml": &relay.Config{}, "# agent.yaml": &agents.Config{}, "# sidecar.yaml": &sidecar.Config{},
+		"# dns.yaml": &dns.Config{}, "# keeper.yaml": &keeper.Config{},
 		"upstreams:": &struct {
 			upstreams.Servers `json:"upstreams"`
 		}{},
@@ -60,6 +70,9 @@ func TestEveryConfigurationFieldIsDocumented(t *testing.T) {
 	for heading, config := range map[string]any{
 		"### Fields of a server\n": server.Config{}, "### Fields of a relay\n": relay.Config{}, "### Fields of an agent\n": agents.Config{},
 		"### Fields of a sidecar\n": sidecar.Config{}, "## Fields of an upstream\n": upstreams.Server{},
+		"### Fields of a DNS server\n": dns.Config{}, "## Fields of a keeper\n": keeper.Config{},
+		"## Fields of the block postgres\n": postgres.Config{}, "## Fields of the block mysql\n": mysql.Config{},
+		"## Fields of the block quorum\n": quorum.Config{}, "## Fields of the block patroni\n": patroni.Config{},
 	} {
 		_, table, found := strings.Cut(page, heading)
 		if !found {
@@ -112,6 +125,12 @@ func fieldsOf(of reflect.Type, path string) (fields []string) {
 		return fields
 	case of == reflect.TypeFor[upstreams.Servers](): // has its own table
 		return []string{path}
+	case of == reflect.TypeFor[keeper.Drivers](): // each block has its own table
+		for block := range of.Fields() {
+			name, _, _ := strings.Cut(block.Tag.Get("json"), ",")
+			fields = append(fields, name)
+		}
+		return fields
 	case of.Kind() == reflect.Pointer:
 		return fieldsOf(of.Elem(), path)
 	case of.Kind() == reflect.Slice && of.Elem().Kind() == reflect.Struct:

@@ -26,6 +26,12 @@ held.
 If Envoy ($PENTAD_ENVOY, or the installed one) and python3 are there, the story of units also has browsers, which write through gateways
 to a guarded service in Python.
 
+The story sale moves load and shards to a sixth center with a TrafficShift, through a bad release, an overload and the death of a
+region, and back again. It has gateways if Envoy is there.
+
+The stories postgres and mariadb move real databases under bank transfers, and compare the loss that Pentad reports with what is
+missing. They need the Debian package postgresql or mariadb-server.
+
 Exit status: 0 the verdict is yes, 1 the verdict is no or the drill failed to run, 2 a wrong flag, file or folder. Ctrl-C stops
 the drill, and still writes a report of what happened until then.`,
 		Args: exactArgs(),
@@ -49,9 +55,10 @@ the drill, and still writes a report of what happened until then.`,
 	flags.BoolVar(&config.Plain, "plain", false, "print lines instead of a table that is redrawn")
 	flags.BoolVar(&config.Strict, "strict", false, "the verdict is also no if a step takes longer than its limit")
 	flags.StringVar(&config.Story, "story", "", "the story of the drill: "+strings.Join(drill.Stories(), ", ")+" (default: the first)")
+	flags.BoolVar(&config.Short, "short", false, "run the short form of the story postgres or mariadb")
 	flags.StringVar(&config.Plant, "plant", "", "plant a fault, to check that the verdict finds it: "+strings.Join(drill.Plants(), ", "))
 	flags.StringVar(&config.Gateways, "gateways", drill.GatewaysAuto,
-		"gateways and a service in Python: on, off, or auto (on if Envoy and python3 are installed)")
+		"gateways, and in the story units a service in Python: on, off, or auto (on if Envoy and python3 are installed)")
 	flags.StringVar(&level, "log-level", "error", "the log level of this process: debug, info, warn or error")
 	return cmd
 }

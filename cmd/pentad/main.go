@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
 // Exit statuses.
@@ -23,6 +24,7 @@ const (
 )
 
 func main() {
+	fuse.Main()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := newRoot().ExecuteContext(ctx)
 	stop()
@@ -54,10 +56,10 @@ report).`,
 		return process.Usagef("%w (see %s --help)", err, cmd.CommandPath())
 	})
 	root.AddCommand(
-		newServerCommand(), newAgentCommand(), newRelayCommand(), newSidecarCommand(),
+		newServerCommand(), newAgentCommand(), newRelayCommand(), newSidecarCommand(), newDNSCommand(),
 		newDevCommand(), newDrillCommand(), newSampleCommand(), newLoadCommand(),
-		newSwitchoverCommand(), newRouteCommand(), newMemberCommand(), newControllerCommand(), newCenterCommand(), newRegionCommand(),
-		newClusterCommand(), newKubefedCommand(),
+		newSwitchoverCommand(), newShiftCommand(), newRouteCommand(), newMemberCommand(), newControllerCommand(), newCenterCommand(), newRegionCommand(),
+		newClusterCommand(), newKubefedCommand(), newRegistryCommand(), newStoreCommand(),
 		newBackupCommand(), newRestoreCommand(), newRecoverCommand(),
 		newBootstrapCommand(), newCertsCommand(), newStatusCommand(), newServicesCommand(), newServiceCommand(), newVersionCommand(),
 	)

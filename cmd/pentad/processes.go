@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
 	"pentad.dev/pentad/agents"
@@ -17,6 +18,7 @@ import (
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
+	"pentad.dev/pentad/xds-relay/lrs"
 	"pentad.dev/pentad/xds-relay/render"
 )
 
@@ -47,8 +49,20 @@ func newAgentCommand() *cobra.Command {
 }
 
 func newRelayCommand() *cobra.Command {
-	cmd := processCommand("relay", "Run a relay: it serves xDS to the data planes near it",
-		func(config relay.Config, log *slog.Logger) (*relay.Relay, error) { return relay.New(config, log) })
+	var loadInterval metav1.Duration
+	var cmd *cobra.Command
+	cmd = processCommand("relay", "Run a relay: it serves xDS to the data planes near it",
+		func(config relay.Config, log *slog.Logger) (*relay.Relay, error) {
+			if cmd.Flags().Changed("load-interval") {
+				if err := lrs.CheckInterval(loadInterval.Duration); err != nil {
+					return nil, process.Usagef("--load-interval: %w", err)
+				}
+				config.LoadInterval = &loadInterval
+			}
+			return relay.New(config, log)
+		})
+	cmd.Flags().DurationVar(&loadInterval.Duration, "load-interval", lrs.DefaultInterval,
+		"how often data planes report their calls; replaces loadInterval of the configuration")
 	cmd.AddCommand(newRelayClientsCommand())
 	return cmd
 }

@@ -34,7 +34,8 @@ func newServiceCommand() *cobra.Command {
 		Use:   "service NAME",
 		Short: "Say where a service is, what is wrong with it, and where its callers are sent",
 		Long: `Show one service, as the server that answers first knows it: problems, the clusters that export it, where callers in each
-center are sent, and the endpoints, those that take no calls first. It needs no leader.
+center are sent, how far a cutover has moved their calls, the calls that they report, and the endpoints, those that take no calls
+first. It needs no leader.
 
 A Kubernetes Service "orders" in the namespace "shop" is the service orders.shop.`,
 		Args: exactArgs("NAME"),
@@ -94,13 +95,15 @@ func writeService(out io.Writer, s *answers.Service) error {
 	fmt.Fprintln(out)
 	for _, line := range [][2]string{
 		{"ports", portsText(s.Ports)}, {"also called", few(s.Aliases, shownTargets)}, {"policy", policyText(s)},
-		{"units", unitsText(s)},
+		{"shift", steeringText(s)}, {"units", unitsText(s)},
 	} {
 		if line[1] != "" {
 			fmt.Fprintf(out, "%-12s %s\n", line[0]+":", line[1])
 		}
 	}
-	for _, write := range []func(io.Writer, *answers.Service) error{writeExports, writeRoutes, writeOwners, writeEndpoints} {
+	for _, write := range []func(io.Writer, *answers.Service) error{
+		writeExports, writeSteering, writeRoutes, writeOwners, writeCutovers, writeLoad, writeEndpoints,
+	} {
 		if err := write(out, s); err != nil {
 			return err
 		}
@@ -225,9 +228,9 @@ func writeEndpoints(out io.Writer, s *answers.Service) error {
 	var rows [][]string
 	for _, e := range s.Endpoints {
 		rows = append(rows, []string{endpointText(e), e.Cluster, e.Zone, e.Node, e.Unit,
-			cmp.Or(e.Labels[v1alpha1.LabelVersion], e.Labels[v1alpha1.LabelAppVersion]), stateText(e.State), e.Why})
+			cmp.Or(e.Labels[v1alpha1.LabelVersion], e.Labels[v1alpha1.LabelAppVersion]), e.Inside, stateText(e.State), e.Why})
 	}
-	if err := section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "VERSION", "STATE", "WHY"}, rows); err != nil {
+	if err := section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "VERSION", "INSIDE", "STATE", "WHY"}, rows); err != nil {
 		return err
 	}
 	if more := s.Total - len(s.Endpoints); more > 0 {

@@ -69,6 +69,8 @@ func showStatus(out io.Writer, all []page) error {
 	writeUnreachable(out, all)
 	writeRejected(out, all)
 	writeDrains(out, all)
+	writeShifts(out, all)
+	writeRedChecks(out, all)
 	writeCertificates(out, all)
 	writePause(out, all)
 	writeBelowLevel(out, all)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -53,6 +54,22 @@ func writeDrains(out io.Writer, all []page) {
 		if len(d.Left.Units) > 0 {
 			fmt.Fprintf(out, "  to create the Switchover that moves units and stores, run: pentad center drain %s\n", d.Center)
 		}
+	}
+}
+
+// writeShifts writes the traffic shifts that are approved and have not ended.
+func writeShifts(out io.Writer, all []page) {
+	knows := bestInformed(all)
+	if knows == nil || len(knows.Shifts) == 0 {
+		return
+	}
+	fmt.Fprintln(out, "\ntraffic shifts (see pentad shift explain NAME):")
+	for _, s := range knows.Shifts {
+		phase := string(s.Phase)
+		if s.Drops {
+			phase += ", drops calls"
+		}
+		fmt.Fprintf(out, "  - %s (%s): %s\n", s.Name, phase, strings.Map(printed, s.Message))
 	}
 }
 

@@ -40,6 +40,7 @@ func writeVerdict(out io.Writer, pages []page) {
 		fmt.Fprintln(out, "These servers are not of one estate: one of the clusters is from before a restore, or is a copy. Stop its servers.")
 	}
 	if len(clusters) > 0 {
+		writeStoresVerdict(out, pages)
 		fmt.Fprintln(out)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 )
@@ -67,6 +68,8 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 		}
 	}
 	writeSteps(out, waiting.Steps)
+	writePrecheck(out, waiting.Precheck)
+	writeMeasured(out, waiting.Moves)
 	fmt.Fprintf(out, "\n%s\n", waiting.Waiting)
 	for _, detail := range waiting.Details {
 		fmt.Fprintf(out, "  - %s\n", detail)
@@ -115,11 +118,14 @@ func writePlan(out io.Writer, s *v1alpha1.Switchover) {
 func newSwitchoverApproveCommand() *cobra.Command {
 	var api apiFlags
 	var hash string
+	var ignorePrecheck bool
 	cmd := &cobra.Command{
 		Use:   "approve NAME",
 		Short: "Approve the plan of a switchover, which begins it",
 		Long: `Show the plan, and ask for a confirmation. The answer yes approves exactly this plan. With --plan-hash the command doesn't ask:
-it approves the plan with that hash, and fails if the plan has changed.`,
+it approves the plan with that hash, and fails if the plan has changed.
+
+Stores with keepers have a precheck. The servers refuse the approval while a check is red. See docs/stores/precheck.md.`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := api.client()
@@ -137,12 +143,17 @@ it approves the plan with that hash, and fails if the plan has changed.`,
 			if planned.Spec.DryRun {
 				return process.Usagef("switchover %q is a dry run and moves nothing: create another one without spec.dryRun", planned.Name)
 			}
-			if hash == "" {
-				if hash, err = askApproval(cmd, planned); err != nil {
-					return err
-				}
+			precheck := readPrecheck(cmd, c, planned)
+			if hash != "" {
+				writePrecheck(cmd.OutOrStdout(), precheck)
+			} else if hash, err = askApproval(cmd, planned, precheck, ignorePrecheck); err != nil {
+				return err
 			}
-			s, err := c.Switchovers().Approve(cmd.Context(), args[0], hash)
+			approve := c.Switchovers().Approve
+			if ignorePrecheck {
+				approve = c.Switchovers().ApproveIgnoringPrecheck
+			}
+			s, err := approve(cmd.Context(), args[0], hash)
 			if err != nil {
 				return err
 			}
@@ -152,18 +163,42 @@ it approves the plan with that hash, and fails if the plan has changed.`,
 	}
 	api.register(cmd)
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
+	cmd.Flags().BoolVar(&ignorePrecheck, "ignore-precheck", false, "approve although a check of a store is red; the audit log and an event record it")
 	return cmd
 }
 
-// askApproval shows the plan, and returns its hash if the operator answers yes.
-func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover) (string, error) {
+// readPrecheck returns the precheck of a switchover. A failure doesn't stop the approval, because the server makes the precheck again.
+func readPrecheck(cmd *cobra.Command, c *client.Client, s *v1alpha1.Switchover) []answers.StorePrecheck {
+	if len(s.Status.StorePlan) == 0 {
+		return nil
+	}
+	found, err := c.ExplainSwitchover(cmd.Context(), s.Name)
+	if err != nil {
+		writeLine(cmd.ErrOrStderr(), "pentad: can't show the precheck: %v", err)
+		return nil
+	}
+	return found.Precheck
+}
+
+// askApproval shows the plan and its precheck, and returns the plan's hash if the operator answers yes. It doesn't ask if the server would
+// refuse the approval.
+func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover, precheck []answers.StorePrecheck, ignorePrecheck bool) (string, error) {
 	writePlan(cmd.OutOrStdout(), s)
-	fmt.Fprintf(cmd.OutOrStdout(), "\nBegin %s (%s)? Type yes to approve: ", s.Name, s.Spec.Mode)
+	writePrecheck(cmd.OutOrStdout(), precheck)
+	if red := redStores(precheck); len(red) > 0 && !ignorePrecheck {
+		return "", process.Usagef("not approved: the precheck of %s is red: correct what it found, or use --ignore-precheck", few(red, shownLeft))
+	}
+	return s.Status.PlanHash, confirm(cmd, fmt.Sprintf("Begin %s (%s)?", s.Name, s.Spec.Mode))
+}
+
+// confirm asks the operator for an approval, and returns an error unless the answer is yes.
+func confirm(cmd *cobra.Command, question string) error {
+	fmt.Fprintf(cmd.OutOrStdout(), "\n%s Type yes to approve: ", question)
 	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
 	if strings.TrimSpace(answer) != "yes" {
-		return "", process.Usagef("not approved: the answer was not yes")
+		return process.Usagef("not approved: the answer was not yes")
 	}
-	return s.Status.PlanHash, nil
+	return nil
 }
 
 func newSwitchoverAbortCommand() *cobra.Command {

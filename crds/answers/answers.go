@@ -87,10 +87,16 @@ type Service struct {
 	Failover string `json:"failover,omitempty"`
 	// Timeout is the longest that a call may take, as the policy says.
 	Timeout string `json:"timeout,omitempty"`
+	// Steering is set while a TrafficShift steers the service.
+	Steering *Steering `json:"steering,omitempty"`
+	// Cutovers say how far the calls have moved away from each Registry that has a cutover.
+	Cutovers []Cutover `json:"cutovers,omitempty"`
 	// Routes say where callers are sent. There are none if the service is bound to units.
 	Routes []Route `json:"routes,omitempty"`
 	// Owners say which units take writes, if the service is bound to units.
 	Owners []Owner `json:"owners,omitempty"`
+	// Load says how many calls the service gets. Older servers leave it out.
+	Load *Load `json:"load,omitempty"`
 	// Conflicts are the ports that clusters declare differently, one line for each cluster and port.
 	Conflicts []string `json:"conflicts,omitempty"`
 	// Endpoints are one page of the endpoints. Those that take no calls for a reason of their own come first; the others follow
@@ -150,6 +156,8 @@ type Endpoint struct {
 	Unit string `json:"unit,omitempty"`
 	// Labels are what policies and lanes choose it by.
 	Labels map[string]string `json:"labels,omitempty"`
+	// Inside is the Registry whose cutover moves calls away from the endpoint.
+	Inside string `json:"inside,omitempty"`
 	// Weight compares endpoints of one cluster.
 	Weight uint32 `json:"weight"`
 	State  string `json:"state"`
@@ -161,7 +169,8 @@ type Endpoint struct {
 const (
 	// Ready endpoints take calls.
 	Ready = "Ready"
-	// Demoted endpoints are ready, but take calls only after all Ready ones: their cluster is silent, or their center is drained.
+	// Demoted endpoints are ready, but take calls only after all Ready ones: their cluster is silent, their registry
+	// doesn't answer, or their center is drained.
 	Demoted = "Demoted"
 	// InLane endpoints are ready, but take only the calls for their lane.
 	InLane = "InLane"

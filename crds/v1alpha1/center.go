@@ -190,6 +190,11 @@ func validateCenterDelete(center *Center, lookup Lookup) field.ErrorList {
 			break
 		}
 	}
+	for shift := range ShiftsOf(lookup) {
+		if _, named := shift.Spec.Weights[center.Name]; named && !shift.Status.Phase.Ended() {
+			return append(errs, inUse(center, "traffic shift %q names it in spec.weights: end the shift first", shift.Name)...)
+		}
+	}
 	for policy := range lookup.Policies() {
 		where, ok := names(policy, center, lastOfRegion)
 		if ok {

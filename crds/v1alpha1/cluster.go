@@ -206,6 +206,12 @@ func validateClusterDelete(cluster *Cluster, lookup Lookup) field.ErrorList {
 			break
 		}
 	}
+	for registry := range RegistriesOf(lookup) {
+		if registry.Spec.ImportsInto(cluster.Name) || registry.Spec.ExportsFrom(cluster.Name) {
+			errs = append(errs, inUse(cluster, "registry %q names this cluster: change or delete the registry first", registry.Name)...)
+			break
+		}
+	}
 	return append(errs, validateClusterLabels(field.NewPath("metadata", "name"), cluster.Name, cluster, nil, lookup)...)
 }
 

@@ -37,6 +37,8 @@ func TestExamplesAreValid(t *testing.T) {
 			examples[file+" "+KindOf(object)+" "+object.GetName()] = object
 			kinds[KindOf(object)] = true
 			switch object := object.(type) {
+			case *ServicePolicy:
+				d.policies[object.Name] = object
 			case *Store:
 				d.stores[object.Name] = object
 			case *Unitization:

@@ -14,6 +14,8 @@ const (
 	KindStore         = "Store"
 	KindUnitization   = "Unitization"
 	KindSwitchover    = "Switchover"
+	KindTrafficShift  = "TrafficShift"
+	KindRegistry      = "Registry"
 	KindEstate        = "Estate"
 )
 
@@ -28,7 +30,7 @@ type Object interface {
 
 // kinds are the descriptions of all kinds. A kind comes after the kinds that it refers to.
 var kinds = []Descriptor{
-	centerKind, clusterKind, servicePolicyKind, storeKind, unitizationKind, switchoverKind, estateKind,
+	centerKind, clusterKind, servicePolicyKind, storeKind, unitizationKind, switchoverKind, trafficShiftKind, registryKind, estateKind,
 }
 
 // Describe returns the description of a kind, or nil if there is no such kind.
@@ -127,8 +129,8 @@ func ValidateDelete(object Object, lookup Lookup) field.ErrorList {
 }
 
 // DeriveStatus sets the status of an object to the only valid one, which follows from the object and from the objects that it
-// refers to. If a reference leads to no object, the field stays empty. The status of a Store, a Unitization, a Switchover or an
-// Estate depends on events that only the state machine knows, so DeriveStatus doesn't change it.
+// refers to. If a reference leads to no object, the field stays empty. The status of a Store, a Unitization, a Switchover, a
+// TrafficShift or an Estate depends on events that only the state machine knows, so DeriveStatus doesn't change it.
 func DeriveStatus(object Object, lookup Lookup) {
 	if d := describe(object); d != nil {
 		d.deriveStatus(object, lookup)

@@ -1,5 +1,7 @@
 package v1alpha1
 
+import "slices"
+
 // lateField is a field, or a value of a field, that was added after its kind. Earlier builds refuse it. So operators may use it
 // only when the whole estate has its level.
 //
@@ -26,10 +28,19 @@ var lateFields = map[string][]lateField{
 		{4, "spec.outliers", func(o Object) bool { return o.(*ServicePolicy).Spec.Outliers != nil }},
 		{4, "spec.calls", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Calls) > 0 }},
 		{4, "spec.access", func(o Object) bool { return o.(*ServicePolicy).Spec.Access != nil }},
+		{4, "spec.importance", func(o Object) bool { return o.(*ServicePolicy).Spec.Importance != 0 }},
+		{4, "spec.capacity", func(o Object) bool { return o.(*ServicePolicy).Spec.Capacity != nil }},
 	},
 	KindUnitization: {
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
+	},
+	KindStore: {
+		{4, "spec.members[]: a driver other than webhook", func(o Object) bool {
+			return slices.ContainsFunc(o.(*Store).Spec.Members, func(m StoreMember) bool { _, database := m.Driver(); return database != nil })
+		}},
+		{4, "spec.acknowledgements", func(o Object) bool { return o.(*Store).Spec.Acknowledgements != 0 }},
+		{4, "spec.lossLimit", func(o Object) bool { return o.(*Store).Spec.LossLimit != nil }},
 	},
 	KindSwitchover: {
 		{4, "spec.dryRun", func(o Object) bool { return o.(*Switchover).Spec.DryRun }},

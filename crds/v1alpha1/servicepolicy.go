@@ -76,6 +76,13 @@ type ServicePolicySpec struct {
 	// access says who may call the service. Without it, calls have no TLS, and instances that check their callers refuse every call.
 	// +optional
 	Access *Access `json:"access,omitempty"`
+	// importance says which calls are shed first when there is too little room: 1 (last) to 4 (first). A call has the higher number of
+	// this field and of its header x-pentad-importance. Empty means 1. Only admins may set or change it.
+	// +optional
+	Importance int32 `json:"importance,omitempty"`
+	// capacity is the safe load of the instances. A TrafficShift needs it.
+	// +optional
+	Capacity *Capacity `json:"capacity,omitempty"`
 }
 
 // FailoverScope is a place relative to the caller.
@@ -240,6 +247,8 @@ func ValidateServicePolicy(policy *ServicePolicy) field.ErrorList {
 	errs = append(errs, validateGateway(spec.Child("gateway"), policy.Spec.Gateway)...)
 	errs = append(errs, validateTraffic(spec, &policy.Spec)...)
 	errs = append(errs, validateAccess(spec.Child("access"), policy.Spec.Access)...)
+	errs = append(errs, validateImportances(spec, &policy.Spec)...)
+	errs = append(errs, validateCapacity(spec.Child("capacity"), policy.Spec.Capacity)...)
 	if timeouts := policy.Spec.Timeouts; timeouts != nil {
 		path := spec.Child("timeouts")
 		errs = append(errs, validateTimeout(path.Child("request"), timeouts.Request)...)

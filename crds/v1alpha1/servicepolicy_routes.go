@@ -37,6 +37,9 @@ type Route struct {
 	// fault delays or fails some of these calls, for a test.
 	// +optional
 	Fault *Fault `json:"fault,omitempty"`
+	// importance replaces spec.importance for these calls. Only admins may set or change it.
+	// +optional
+	Importance int32 `json:"importance,omitempty"`
 }
 
 // RouteMatch selects the calls that meet all of its conditions.

@@ -49,9 +49,17 @@ type StoreSpec struct {
 	// writes by itself when it is cut off. Without a permit, an operator must confirm that an unreachable primary is powered off.
 	// +optional
 	HoldsPermit bool `json:"holdsPermit,omitempty"`
+	// acknowledgements is the number of other members that must have a write before a Synchronous store acknowledges it. Empty: the
+	// fewest that form a majority with the primary. Only the driver postgres can wait for more.
+	// +optional
+	Acknowledgements int32 `json:"acknowledgements,omitempty"`
+	// lossLimit is how far the target of a switchover may be behind the primary. Beyond it, the precheck is red. In a Disaster with an
+	// Asynchronous store, the writes of that time would be lost. Empty: 30s. The driver webhook has no precheck.
+	// +optional
+	LossLimit *metav1.Duration `json:"lossLimit,omitempty"`
 }
 
-// StoreMember is one copy of a store. It must name exactly one driver.
+// StoreMember is one copy of a store. It must name exactly one driver, and all members must name the same one.
 type StoreMember struct {
 	// center is the member's Center, which must have the role Full.
 	Center string `json:"center"`
@@ -60,6 +68,33 @@ type StoreMember struct {
 	// webhook is the driver that sends orders over HTTP.
 	// +optional
 	Webhook *WebhookDriver `json:"webhook,omitempty"`
+	// postgres is the driver for PostgreSQL with streaming replication. A fence restarts the primary as a standby, so nobody can commit there,
+	// not even a superuser. A Synchronous store loses no acknowledged write, unless a client lowers synchronous_commit or cancels a commit.
+	// In a Disaster, an Asynchronous store loses what was not copied yet.
+	// +optional
+	Postgres *DatabaseDriver `json:"postgres,omitempty"`
+	// mysql is the driver for MariaDB with GTID replication. A fence ends all sessions and sets read_only, so it doesn't stop accounts with
+	// the privilege READ_ONLY ADMIN. Synchronous means semi-synchronous without a time limit, and allows at most three members. In a
+	// Disaster, an Asynchronous store loses what was not copied yet.
+	// +optional
+	MySQL *DatabaseDriver `json:"mysql,omitempty"`
+	// quorum is the driver for etcd, which elects its own leader and loses no acknowledged write. The store must be Synchronous. A fence stops
+	// the writers whose role it may change, and transactions that compare the token. It doesn't stop root.
+	// +optional
+	Quorum *DatabaseDriver `json:"quorum,omitempty"`
+	// patroni is the driver for PostgreSQL under Patroni. Each member is one Patroni cluster, and all but the primary are standby clusters.
+	// This is no fence: Patroni compares no tokens, and a primary that is cut off stays open. The store must be Asynchronous.
+	// +optional
+	Patroni *DatabaseDriver `json:"patroni,omitempty"`
+}
+
+// DatabaseDriver drives a member through its keeper, the process "pentad store run" beside the database. The data folder, the start command
+// and the passwords are only in the keeper's own configuration.
+type DatabaseDriver struct {
+	// address is host:port of the database, for applications and for the other members.
+	Address string `json:"address"`
+	// keeper is host:port of "pentad store run".
+	Keeper string `json:"keeper"`
 }
 
 // WebhookDriver drives a member of a store with HTTP POST requests that contain JSON. The server that answers them must store the
@@ -106,7 +141,8 @@ type StoreStatus struct {
 	// compare the data of both sides.
 	// +optional
 	TwoWritersPossible string `json:"twoWritersPossible,omitempty"`
-	// conditions has Ready. It also has MembersObey after the driver of a member first failed.
+	// conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
+	// the members have keepers.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -26,6 +26,17 @@ const (
 	ReasonAllObey = "AllObey"
 )
 
+// ConditionPrecheckPasses is the type of a Store's condition that is False while a check of a member is red. Only stores with keepers have it.
+const ConditionPrecheckPasses = "PrecheckPasses"
+
+// Reasons of ConditionPrecheckPasses.
+const (
+	// ReasonCheckRed: the message has the members, the findings and what to do.
+	ReasonCheckRed = "CheckRed"
+	// ReasonNoCheckRed: all checks are green or yellow.
+	ReasonNoCheckRed = "NoCheckRed"
+)
+
 // storeKind describes the kind Store.
 var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 	Names:   Names{Kind: KindStore, Plural: "stores", Singular: "store", Short: []string{"st"}},
@@ -42,7 +53,7 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 	ValidateDelete:     validateStoreDelete,
 
 	Ready:    storeReady,
-	Reported: []string{ConditionMembersObey},
+	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses},
 
 	Feed: toAgentsAndRelays,
 
@@ -61,6 +72,12 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 		{"Members", "The centers of the members, the declared primary first.", func(s *Store) any { return members(s) }},
 		{"Permit", "Whether a primary that is cut off closes by itself.", func(s *Store) any {
 			return strconv.FormatBool(s.Spec.HoldsPermit)
+		}},
+		{"Driver", "How Pentad controls the members.", func(s *Store) any {
+			if s.Spec.Driver() == DriverPatroni {
+				return DriverPatroni + " (no fence)"
+			}
+			return s.Spec.Driver()
 		}},
 	},
 	Selectors: func(s *Store) fields.Set {

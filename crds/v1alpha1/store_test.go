@@ -54,7 +54,7 @@ func TestValidateStore(t *testing.T) {
 		"unknown replication": {edited(func(s *Store) { s.Spec.Replication = "Some" }), []mistake{{"spec.replication", "Some",
 			`supported values: "Synchronous", "Asynchronous"`}}},
 		"no webhook": {edited(func(s *Store) { s.Spec.Members[0].Webhook = nil }), []mistake{{"spec.members[0]", "",
-			"must name a driver: webhook"}}},
+			"must name a driver: webhook, postgres, mysql, quorum or patroni"}}},
 		"https, 10ms": {webhook("https://db.hz-a:8443/x?y=z", MinWebhookTimeout), nil},
 		"30s":         {webhook("http://[::1]:80", MaxWebhookTimeout), nil},
 		"9ms":         {webhook("http://a", 9*time.Millisecond), []mistake{{timeout, "9ms", "must be 10ms to 30s"}}},

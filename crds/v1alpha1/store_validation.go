@@ -32,8 +32,12 @@ func ValidateStore(store *Store) field.ErrorList {
 			"must be the center of one of spec.members"))
 	}
 	errs = append(errs, bad...)
-	return append(errs, validateEnum(spec.Child("replication"), store.Spec.Replication,
+	errs = append(errs, validateEnum(spec.Child("replication"), store.Spec.Replication,
 		ReplicationSynchronous, ReplicationAsynchronous)...)
+	if len(errs) > 0 {
+		return errs
+	}
+	return validateGuarantees(spec, &store.Spec)
 }
 
 func validateMembers(path *field.Path, members []StoreMember) field.ErrorList {
@@ -109,6 +113,8 @@ func ValidateStoreUpdate(store, old *Store) field.ErrorList {
 		errs = append(errs, field.Invalid(spec.Child("members"), centers(store),
 			fmt.Sprintf("must stay in %q: %s", was, why)))
 	}
+	errs = append(errs, immutable(spec.Child("members").Key("*").Child("driver"), store.Spec.Driver(), old.Spec.Driver(), why)...)
+	errs = append(errs, immutable(spec.Child("acknowledgements"), store.Spec.Acknowledgements, old.Spec.Acknowledgements, why)...)
 	errs = append(errs, immutable(spec.Child("replication"), store.Spec.Replication, old.Spec.Replication, why)...)
 	return append(errs, immutable(spec.Child("holdsPermit"), store.Spec.HoldsPermit, old.Spec.HoldsPermit, why)...)
 }

@@ -192,6 +192,11 @@ type SwitchoverStatus struct {
 	// old side is back.
 	// +optional
 	EstimatedDataLoss string `json:"estimatedDataLoss,omitempty"`
+	// measured says for each store with keepers how long it took no writes, and what it lost, according to the database's own log.
+	// +optional
+	// +listType=map
+	// +listMapKey=store
+	Measured []MeasuredStore `json:"measured,omitempty"`
 	// message says what the switchover waits for, or why it ended.
 	// +optional
 	Message string `json:"message,omitempty"`
@@ -204,6 +209,43 @@ type SwitchoverStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// MeasuredStore is what a switchover cost one store.
+type MeasuredStore struct {
+	// store is the name of the Store.
+	Store string `json:"store"`
+	// withoutWrites is the time between the last commit before the switchover and the first one after it (RTO). It compares the clocks of two
+	// machines, and includes any time in which nobody tried to write.
+	// +optional
+	WithoutWrites *metav1.Duration `json:"withoutWrites,omitempty"`
+	// lost is what the old primary had committed, and the new one doesn't have (RPO). After a Disaster, it is empty until the old primary is back.
+	// +optional
+	Lost *LostWrites `json:"lost,omitempty"`
+	// estimate stands in for lost after a Disaster with an Asynchronous store, until the old primary is back.
+	// +optional
+	Estimate *LossEstimate `json:"estimate,omitempty"`
+}
+
+// LossEstimate is the last lag that the target reported before a Disaster. Writes after that report may be lost too.
+type LossEstimate struct {
+	// lag is the age of the oldest write that the target lacked.
+	Lag metav1.Duration `json:"lag"`
+	// bytes is the size of the writes that it lacked, in the database's log.
+	// +optional
+	Bytes int64 `json:"bytes,omitempty"`
+}
+
+// LostWrites are transactions that only the old primary had. In a Synchronous store, none of them was acknowledged.
+type LostWrites struct {
+	// transactions is their number.
+	Transactions int64 `json:"transactions"`
+	// bytes is their size in the database's log.
+	// +optional
+	Bytes int64 `json:"bytes,omitempty"`
+	// uncounted says why they could not be counted. It is empty if the numbers are exact.
+	// +optional
+	Uncounted string `json:"uncounted,omitempty"`
 }
 
 // PhaseTime is the beginning of a phase.
@@ -250,6 +292,9 @@ type SwitchoverApproval struct {
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 	// planHash is the status.planHash of the plan that the operator has seen.
 	PlanHash string `json:"planHash"`
+	// ignorePrecheck approves the plan although a check of one of its stores is red.
+	// +optional
+	IgnorePrecheck bool `json:"ignorePrecheck,omitempty"`
 }
 
 // SwitchoverAbort is the body of a POST to the subresource abort.

@@ -295,10 +295,7 @@ func TestEmptyAndAbsentSpecsAreEqual(t *testing.T) {
 
 func TestLevelsOfKinds(t *testing.T) {
 	for _, kind := range Kinds() {
-		want := uint32(1)
-		if kind == KindEstate {
-			want = 2
-		}
+		want := max(1, map[string]uint32{KindEstate: 2, KindTrafficShift: 4, KindRegistry: 4}[kind])
 		if got := LevelOfKind(kind); got != want {
 			t.Errorf("%s: level %d, want %d", kind, got, want)
 		}

@@ -32,6 +32,27 @@ func Warnings(object, old Object, lookup Lookup, services []string) (all []strin
 		if was, ok := old.(*Switchover); ok && was.Status.Phase.Ended() {
 			all = append(all, RunsOnce(was))
 		}
+		if old == nil && !o.Spec.DryRun {
+			all = append(all, shiftsBeside(lookup)...)
+		}
+	case *TrafficShift:
+		if was, ok := old.(*TrafficShift); ok && was.Status.Phase.Ended() {
+			all = append(all, fmt.Sprintf("traffic shift %q has ended (%s), and each runs once: create another one", was.Name, was.Status.Phase))
+		}
+	}
+	return all
+}
+
+// shiftsBeside returns a warning about each running shift that a new switchover affects.
+func shiftsBeside(lookup Lookup) (all []string) {
+	for shift := range ShiftsOf(lookup) {
+		switch {
+		case shift.Status.Shards.Moved != "":
+			all = append(all, fmt.Sprintf("traffic shift %q has moved shards out: if this switchover changes their units, you must move them back "+
+				"at the end of the shift", shift.Name))
+		case shift.Status.Phase == ShiftPreparing || shift.Status.Phase == ShiftRamping:
+			all = append(all, fmt.Sprintf("traffic shift %q is running: its ramp waits while this switchover runs", shift.Name))
+		}
 	}
 	return all
 }

@@ -16,6 +16,11 @@ func (in AccessRule) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Capacity) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Capacity"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Cell) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Cell"
 }
@@ -86,13 +91,33 @@ func (in ClusterWorkload) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ConsulRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ConsulRegistry"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in DataPlanes) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.DataPlanes"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DatabaseDriver) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.DatabaseDriver"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Decimal) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Decimal"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Drain) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Drain"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DroppedShare) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.DroppedShare"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -113,6 +138,16 @@ func (in EstateSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in EstateStatus) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.EstateStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in EtcdRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.EtcdRegistry"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in EurekaRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.EurekaRegistry"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -141,6 +176,11 @@ func (in GatewayRoutes) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ImportancePercent) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ImportancePercent"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in KeyOverride) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.KeyOverride"
 }
@@ -156,6 +196,21 @@ func (in Limits) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LossEstimate) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LossEstimate"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LostWrites) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LostWrites"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in MeasuredStore) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.MeasuredStore"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Mirror) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Mirror"
 }
@@ -163,6 +218,11 @@ func (in Mirror) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Move) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Move"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in NacosRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.NacosRegistry"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -211,6 +271,11 @@ func (in PhaseTime) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PlannedLoad) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.PlannedLoad"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PlannedMove) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.PlannedMove"
 }
@@ -223,6 +288,86 @@ func (in PlannedStore) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PolicyReview) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.PolicyReview"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Ramp) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Ramp"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RedisCustom) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RedisCustom"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RedisDubbo) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RedisDubbo"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RedisExpiry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RedisExpiry"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RedisFields) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RedisFields"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RedisRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RedisRegistry"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Registry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Registry"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryCluster) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryCluster"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryCutover) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryCutover"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryExport) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryExport"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryImport) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryImport"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryNames) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryNames"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryPort) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryPort"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistrySpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistrySpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RegistryStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RegistryStatus"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -273,6 +418,46 @@ func (in ShardRange) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ShardingKey) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ShardingKey"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftCheck) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftCheck"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftDecision) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftDecision"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftEvent) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftEvent"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftRow) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftRow"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftService) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftService"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftState) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftState"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftedService) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftedService"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftedShards) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftedShards"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -341,6 +526,26 @@ func (in Timeouts) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrafficShift) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TrafficShift"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrafficShiftList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TrafficShiftList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrafficShiftSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TrafficShiftSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TrafficShiftStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TrafficShiftStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Unit) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Unit"
 }
@@ -378,4 +583,9 @@ func (in WebhookDriver) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Withdrawals) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Withdrawals"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ZooKeeperRegistry) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ZooKeeperRegistry"
 }

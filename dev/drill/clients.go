@@ -78,6 +78,8 @@ func (d *Drill) clientLine(path, center string, l record.Line) {
 	case record.Opened:
 		d.files[path] = l.Client
 		d.tracker.connect(path, l.Client, true)
+	case record.Stalled:
+		d.recorder.inSale(func(h *oracle.SaleHistory) { h.Stalls = append(h.Stalls, oracle.Period{From: l.At, To: l.End}) })
 	case record.Applied:
 		d.tracker.saw(path, l.Service, l.ID, l.At, l.Addresses)
 	}

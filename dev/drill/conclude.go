@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
+	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
@@ -28,19 +30,25 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 	for _, r := range readers {
 		history.Requests = append(history.Requests, r.InFlight()...)
 	}
-	if d.cfg.Story == StoryUnits {
+	if d.hasGuards() {
 		history.Sharded = d.shardedServices()
 		if history.Units, err = d.unitHistory(history.Requests); err != nil {
 			cause = errors.Join(cause, err)
 		}
+	}
+	if d.bank != nil {
+		history.Bank, in.Load.Transfers = d.bank.history(), transfersPerSecond
 	}
 	in.History, in.Bounds, in.Strict = history, d.cfg.Bounds, d.cfg.Strict
 	in.Verdict = oracle.Judge(history, d.cfg.Bounds)
 	in.Version, in.Started, in.Began, in.Ended = d.cfg.Version, d.started, d.began, ended
 	in.Machine = thisMachine(processes)
 	in.Load.Rate = d.site.Estate().Rate
-	if d.cfg.Story == StoryUnits {
+	if d.hasGuards() {
 		in.Load.Writes = d.site.Estate().Writes
+	}
+	if d.sale != nil {
+		in.Load.Peak, in.Plan = peakLoad, d.sale.plan
 	}
 	switch {
 	case ctx.Err() != nil || errors.Is(cause, ErrInterrupted):
@@ -48,7 +56,7 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 	case cause != nil:
 		in.Interrupted = cause.Error()
 	}
-	for _, p := range d.fullPlaces() {
+	for _, p := range d.shownPlaces() {
 		in.Centers = append(in.Centers, report.Center{Name: p.Center, Region: p.Region})
 	}
 	r := report.Build(in)
@@ -71,25 +79,33 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 	return nil
 }
 
-// write writes the report in its three formats.
+// shownPlaces returns the centers that have a row in the table and in the report.
+func (d *Drill) shownPlaces() []dev.Place {
+	if d.sale != nil {
+		return append(d.fullPlaces(), dev.ElasticPlace())
+	}
+	return d.fullPlaces()
+}
+
+// write writes the report in its three formats, and the picture of a sale or a bank.
 func (d *Drill) write(r report.Report) error {
 	if err := r.Text(d.cfg.Out); err != nil {
 		return err
 	}
-	for _, form := range []struct {
-		name  string
-		write func(*os.File) error
-	}{
-		{"report.txt", func(f *os.File) error { return r.Text(f) }},
-		{"report.json", func(f *os.File) error { return r.JSON(f) }},
-		{"report.html", func(f *os.File) error { return r.HTML(f) }},
-	} {
-		path := filepath.Join(d.cfg.Data, form.name)
+	forms := map[string]func(io.Writer) error{"report.txt": r.Text, "report.json": r.JSON, "report.html": r.HTML}
+	if r.Figures.Sale != nil {
+		forms["sale.svg"] = r.SaleSVG
+	}
+	if r.Figures.Bank != nil {
+		forms["stores.svg"] = r.StoresSVG
+	}
+	for name, write := range forms {
+		path := filepath.Join(d.cfg.Data, name)
 		file, err := os.Create(path)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(form.write(file), file.Close()); err != nil {
+		if err := errors.Join(write(file), file.Close()); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 	}

@@ -43,6 +43,8 @@ type Config struct {
 	Bounds oracle.Bounds
 	// Story is one of Stories. If it is empty, the first is used.
 	Story string
+	// Short runs the short form of a story with real databases.
+	Short bool
 	// Plant breaks something on purpose, to show that the verdict finds it. It is one of Plants, or empty.
 	Plant string
 	// Gateways is GatewaysAuto, GatewaysOn or GatewaysOff. Empty means GatewaysAuto.
@@ -63,17 +65,20 @@ const (
 	PlantSpread = "spread"
 	// PlantWrite pauses two more servers for some seconds when the leader is killed.
 	PlantWrite = "write"
-	// PlantAsynchronous lets stores acknowledge writes that only their primary has, so a disaster loses them. It is only for the
-	// story of units.
+	// PlantAsynchronous lets stores acknowledge writes that only their primary has, so a disaster loses them. It is for the
+	// story of units, and for those with real databases.
 	PlantAsynchronous = "asynchronous"
 	// PlantDeadline lets slow handlers of the service in Python write after their deadline, so they overlap with the next owner. It is
 	// only for the story of units, with gateways.
 	PlantDeadline = "deadline"
+	// PlantAlive declares stores without permits, and confirms that their old primaries are powered off while they still run. It is only for
+	// the stories with real databases.
+	PlantAlive = "alive"
 )
 
 // Plants returns the names of all faults that can be planted.
 func Plants() []string {
-	return []string{PlantRemoval, PlantStarved, PlantLost, PlantUnequal, PlantSpread, PlantWrite, PlantAsynchronous, PlantDeadline}
+	return []string{PlantRemoval, PlantStarved, PlantLost, PlantUnequal, PlantSpread, PlantWrite, PlantAsynchronous, PlantDeadline, PlantAlive}
 }
 
 // fewestCenters is the number of centers that the steps need, in which a leader and a region die.
@@ -121,7 +126,7 @@ func (c Config) validate() error {
 		)
 	}
 	for _, s := range estate.Services {
-		if s.Instances < 2 {
+		if s.Instances < 2 && c.Story != StorySale {
 			return process.Usagef(
 				"estate: services: %s has %d instance in a center: a drill drains one, so it needs at least 2",
 				s.Name,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/grpclog"
+	"k8s.io/klog/v2"
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
@@ -29,6 +30,12 @@ type Drill struct {
 	shop     *dev.ShopConfig
 	browsers *browsers
 	leftOut  string
+	// saleConfig and sale are nil unless the story is a sale.
+	saleConfig *dev.SaleConfig
+	sale       *sale
+	// bankConfig and bank are nil unless the story has real databases.
+	bankConfig *dev.BankConfig
+	bank       *bank
 
 	// The load generators' files. Only follow may use them until it has ended.
 	records *record.Follower
@@ -39,7 +46,7 @@ type Drill struct {
 	quickWrites atomic.Bool
 	visited     []visit // used by churn
 	baselines   int     // how often everything was returned to the baseline
-	networkCut  bool
+	staysDown   bool    // a region is cut off or dead until a later step
 	// primaries contains the members of stores that take writes at the end, and unitizationOf the Unitization of each store.
 	primaries, unitizationOf map[string]string
 
@@ -63,9 +70,19 @@ func New(cfg Config) (*Drill, error) {
 	if err != nil {
 		return nil, err
 	}
+	var sale *dev.SaleConfig
+	if cfg.Story == StorySale {
+		if sale, leftOut, err = cfg.sale(); err != nil {
+			return nil, err
+		}
+	}
+	bank, err := cfg.bank()
+	if err != nil {
+		return nil, err
+	}
 	return &Drill{
-		cfg: cfg, shop: shop, leftOut: leftOut, screen: &screen{out: cfg.Out}, recorder: newRecorder(), tracker: newTracker(),
-		clients: map[string]*oracle.ClientLife{}, files: map[string]string{},
+		cfg: cfg, shop: shop, saleConfig: sale, bankConfig: bank, leftOut: leftOut, screen: &screen{out: cfg.Out}, recorder: newRecorder(),
+		tracker: newTracker(), clients: map[string]*oracle.ClientLife{}, files: map[string]string{},
 		gone: make(chan string, 100),
 	}, nil
 }
@@ -74,29 +91,45 @@ func New(cfg Config) (*Drill, error) {
 // cases the report was written.
 func (d *Drill) Run(ctx context.Context) error {
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) // failed connections are expected
+	klog.SetSlogLogger(d.cfg.Log)                                                // the API's client logs warnings that don't concern the drill's data planes
 	if err := checkMachine(d.cfg, d.shop != nil); err != nil {
 		return err
 	}
 	if err := freshFolder(d.cfg.Data); err != nil {
 		return err
 	}
-	var err error
-	d.site, err = dev.Open(dev.Config{
+	config := dev.Config{
 		Estate: d.cfg.Estate, Data: estateFolder(d.cfg.Data), Binary: d.cfg.Binary, Out: d.screen, Log: d.cfg.Log,
 		Notify: d.notice, Asynchronous: d.cfg.Plant == PlantAsynchronous, Records: true, Traffic: trafficFor(idleCores()),
-		ElectionTimeout: electionTimeout, Shop: d.shop,
-	})
-	if err != nil {
+		ElectionTimeout: electionTimeout, Shop: d.shop, Sale: d.saleConfig, Bank: d.bankConfig,
+	}
+	if d.saleConfig != nil {
+		config.ElectionTimeout = 0 // the longer default: a sale measures no elections, and a busy machine should cause few
+	}
+	if d.bankConfig != nil {
+		config.StopGrace = bankStopsIn
+	}
+	var err error
+	if d.site, err = dev.Open(config); err != nil {
 		return err
 	}
 	defer d.site.Close()
 	d.records = record.Follow(d.site.Records())
 	defer d.records.Close()
 	d.started = time.Now()
-	if err := d.registerBaseline(); err != nil {
+	apis := d.site.API()
+	switch {
+	case d.saleConfig != nil:
+		d.sale, err = newSale(d)
+	case d.bankConfig != nil:
+		d.bank, apis = newBank(d), apis[len(apis)-1:] // the last region never fails in this story
+	default:
+		err = d.registerBaseline()
+	}
+	if err != nil {
 		return err
 	}
-	if d.client, err = d.site.Client(0); err != nil {
+	if d.client, err = d.site.Client(0, apis...); err != nil {
 		return err
 	}
 	defer d.client.Close()
@@ -165,31 +198,22 @@ func (d *Drill) hold(ctx context.Context) error {
 	}
 	d.began = record.Now()
 	watch("records of the load generators", d.follow)
-	for _, place := range d.site.Estate().Places() {
-		if !place.Full() {
-			continue
-		}
-		for i, address := range d.site.Relays(place.Center) {
-			p, err := d.newProbe(place, i+1, address)
-			if err != nil {
-				stop()
-				return err
-			}
-			watch("probe", p.Run)
-		}
-	}
 	writing, stopWriting := context.WithCancel(watching)
 	defer stopWriting()
 	var written sync.WaitGroup
-	for i := range writers {
-		w, err := d.newWriter(i)
-		if err != nil {
+	switch {
+	case d.sale != nil:
+		watch("traffic shift", d.watchShift)
+		watch("autoscaler", d.sale.scaler.run)
+	case d.bank != nil:
+		defer d.bank.endClients() // its first step starts them
+	default:
+		if err := d.probeAndWrite(writing, &written, watch); err != nil {
 			stop()
 			return err
 		}
-		written.Go(func() { _ = w.run(writing) })
 	}
-	if d.cfg.Story == StoryUnits {
+	if d.hasGuards() {
 		watch("ownership maps", d.watchMaps)
 	}
 	if d.browsers != nil {
@@ -206,6 +230,27 @@ func (d *Drill) hold(ctx context.Context) error {
 	group.Wait()
 	table()
 	return errors.Join(err, failed, d.read())
+}
+
+// probeAndWrite passes a probe for each relay to watch, and starts the writers of intent, which run until writing ends.
+func (d *Drill) probeAndWrite(writing context.Context, written *sync.WaitGroup, watch func(string, func(context.Context) error)) error {
+	for _, place := range d.fullPlaces() {
+		for i, address := range d.site.Relays(place.Center) {
+			p, err := d.newProbe(place, i+1, address)
+			if err != nil {
+				return err
+			}
+			watch("probe", p.Run)
+		}
+	}
+	for i := range writers {
+		w, err := d.newWriter(i)
+		if err != nil {
+			return err
+		}
+		written.Go(func() { _ = w.run(writing) })
+	}
+	return nil
 }
 
 // up starts all processes that don't run. If one of them ends unexpectedly meanwhile, it tries again a few times.

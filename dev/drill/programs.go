@@ -16,9 +16,9 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-// Whether the story of units has gateways and a service in Python.
+// Whether the story of units has gateways and a service in Python, and whether a sale has gateways.
 const (
-	// GatewaysAuto has them if Envoy and Python are installed.
+	// GatewaysAuto has them if Envoy is installed, and Python for the story of units.
 	GatewaysAuto = "auto"
 	// GatewaysOn refuses to run without them.
 	GatewaysOn  = "on"
@@ -40,8 +40,8 @@ func (c Config) shop() (shop *dev.ShopConfig, leftOut string, err error) {
 	switch {
 	case !slices.Contains([]string{GatewaysAuto, GatewaysOn, GatewaysOff}, mode):
 		return nil, "", process.Usagef("gateways: %q must be %s, %s or %s", mode, GatewaysAuto, GatewaysOn, GatewaysOff)
-	case mode == GatewaysOn && c.Story != StoryUnits:
-		return nil, "", process.Usagef("gateways: %q needs story %s", mode, StoryUnits)
+	case mode == GatewaysOn && c.Story != StoryUnits && c.Story != StorySale:
+		return nil, "", process.Usagef("gateways: %q needs story %s or %s", mode, StoryUnits, StorySale)
 	case mode == GatewaysOff && c.Plant == PlantDeadline:
 		return nil, "", process.Usagef("plant: %q needs gateways: they must not be %s", c.Plant, mode)
 	case mode == GatewaysOff || c.Story != StoryUnits:
@@ -64,6 +64,21 @@ func (c Config) shop() (shop *dev.ShopConfig, leftOut string, err error) {
 		shop.Overrun = plantedOverrun
 	}
 	return shop, "", nil
+}
+
+// sale returns the estate's configuration for a sale. If only Envoy is missing, leftOut says so in one line.
+func (c Config) sale() (sale *dev.SaleConfig, leftOut string, err error) {
+	if c.Gateways == GatewaysOff {
+		return saleConfig(""), "", nil
+	}
+	envoy, err := findEnvoy()
+	switch {
+	case err != nil && c.Gateways == GatewaysOn:
+		return nil, "", process.Usagef("gateways: %q: %w", c.Gateways, err)
+	case err != nil:
+		leftOut = "left out: gateways, because " + err.Error()
+	}
+	return saleConfig(envoy), leftOut, nil
 }
 
 func findEnvoy() (string, error) {

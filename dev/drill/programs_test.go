@@ -47,7 +47,7 @@ func TestAMissingProgramLeavesGatewaysOutUnlessTheyAreDemanded(t *testing.T) {
 	}
 }
 
-func TestOnlyTheStoryOfUnitsHasGateways(t *testing.T) {
+func TestTheStoryOfUnitsHasGatewaysAndDiscoveryHasNone(t *testing.T) {
 	named := filepath.Join(install(t, map[string]string{"envoy": "too old", "named": envoyVersion, "python3": "/bin/python3"}), "named")
 	t.Setenv("PENTAD_ENVOY", named)
 	if d, err := New(Config{Data: "x"}); err != nil || d.shop == nil || d.shop.Envoy != named || d.shop.Python != "/bin/python3" {

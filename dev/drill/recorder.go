@@ -155,6 +155,18 @@ func (rec *recorder) step() string {
 	return rec.currentStep
 }
 
+// stepAt returns the name of the step that ran at a time.
+func (rec *recorder) stepAt(at record.Time) (name string) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	for _, span := range rec.spans {
+		if span.From <= at {
+			name = span.Name
+		}
+	}
+	return name
+}
+
 // note adds a line to the current step.
 func (rec *recorder) note(text string) {
 	rec.mu.Lock()

@@ -32,7 +32,7 @@ func (d *Drill) expectBrowsed(ctx context.Context, from record.Time) error {
 		for _, g := range d.site.Shop().Gateways {
 			for shard := range dev.ShopShards {
 				written := func(v oracle.Visit) bool { return v.Acknowledged && v.First == g.Name && v.Shard == shard }
-				if cutOff := d.networkCut && g.Region == d.victim(); !cutOff && !slices.ContainsFunc(visits, written) {
+				if cutOff := d.staysDown && g.Region == d.victim(); !cutOff && !slices.ContainsFunc(visits, written) {
 					missing = append(missing, fmt.Sprintf("shard %d from %s", shard, g.Name))
 				}
 			}

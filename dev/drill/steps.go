@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -27,6 +28,22 @@ type step struct {
 	run        func(context.Context) error
 }
 
+// untilFailure is for a story in which each step builds on the previous one. After a step has failed, the later ones are left out.
+func untilFailure(steps []step) []step {
+	failed := false
+	for i, one := range steps {
+		steps[i].run = func(ctx context.Context) error {
+			if failed {
+				return errors.New("it was left out, because an earlier step failed")
+			}
+			err := one.run(ctx)
+			failed = err != nil
+			return err
+		}
+	}
+	return steps
+}
+
 // steps runs all steps. stopWriting ends the writers before the final comparison. The error says why the drill could not continue.
 func (d *Drill) steps(ctx context.Context, stopWriting func()) error {
 	for i, s := range d.story(stopWriting) {
@@ -48,10 +65,10 @@ func (d *Drill) steps(ctx context.Context, stopWriting func()) error {
 	return nil
 }
 
-// restore restarts all processes that a step has killed or that ended unexpectedly. While the network is cut, they would not become
-// ready, so it does nothing until the network heals.
+// restore restarts all processes that a step has killed or that ended unexpectedly. It does nothing while a region must stay
+// dead, or while the network is cut, because then they would not become ready.
 func (d *Drill) restore(ctx context.Context) error {
-	if d.networkCut {
+	if d.staysDown {
 		return nil
 	}
 	dead := d.site.Supervisor().NotRunning()

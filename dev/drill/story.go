@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -15,13 +16,31 @@ const (
 	StoryUnits = "units"
 	// StoryDiscovery tests endpoints and intent, without units.
 	StoryDiscovery = "discovery"
+	// StorySale moves load and shards for a sale, with a TrafficShift, and back again.
+	StorySale = "sale"
+	// StoryPostgres and StoryMariaDB move real databases under bank transfers: as planned, and in three disasters.
+	StoryPostgres = "postgres"
+	StoryMariaDB  = "mariadb"
 )
 
 // Stories returns the names of all stories. The first is the default.
-func Stories() []string { return []string{StoryUnits, StoryDiscovery} }
+func Stories() []string {
+	return []string{StoryUnits, StoryDiscovery, StorySale, StoryPostgres, StoryMariaDB}
+}
 
 // story sets and checks the story of the configuration.
 func (c *Config) story() error {
+	if c.Story == StoryPostgres || c.Story == StoryMariaDB || c.Story == "" && c.Plant == PlantAlive {
+		return c.bankStory()
+	}
+	switch {
+	case c.Short:
+		return process.Usagef("short: only the stories %s and %s have a short form: leave this out", StoryPostgres, StoryMariaDB)
+	case c.Estate == dev.BankEstate:
+		return process.Usagef("estate: %q needs story %s or %s", c.Estate, StoryPostgres, StoryMariaDB)
+	case c.Plant == PlantAlive:
+		return process.Usagef("plant: %q needs story %s or %s", c.Plant, StoryPostgres, StoryMariaDB)
+	}
 	ofUnits := c.Plant == PlantAsynchronous || c.Plant == PlantDeadline
 	switch {
 	case c.Story != "":
@@ -36,16 +55,41 @@ func (c *Config) story() error {
 	if !slices.Contains(Stories(), c.Story) {
 		return process.Usagef("story: %q must be one of %s", c.Story, strings.Join(Stories(), ", "))
 	}
-	if c.Estate == "" && c.Story == StoryDiscovery {
+	switch {
+	case c.Story == StorySale && c.Plant != "":
+		return process.Usagef("plant: %q needs story %s", c.Plant, StoryDiscovery)
+	case c.Story == StorySale && c.Estate != "" && c.Estate != dev.SaleEstate:
+		return process.Usagef("estate: %q: story %s has an estate of its own: leave this out", c.Estate, StorySale)
+	case c.Story == StorySale:
+		c.Estate = dev.SaleEstate
+	case c.Estate == "" && c.Story == StoryDiscovery:
 		c.Estate = dev.PlainEstate
 	}
 	return nil
 }
 
+// bankStory sets and checks a story with real databases.
+func (c *Config) bankStory() error {
+	c.Story = cmp.Or(c.Story, StoryPostgres)
+	switch {
+	case c.Plant != "" && c.Plant != PlantAsynchronous && c.Plant != PlantAlive:
+		return process.Usagef("plant: %q: story %s has the faults %s and %s", c.Plant, c.Story, PlantAsynchronous, PlantAlive)
+	case c.Estate != "" && c.Estate != dev.BankEstate:
+		return process.Usagef("estate: %q: story %s has an estate of its own: leave this out", c.Estate, c.Story)
+	}
+	c.Estate = dev.BankEstate
+	return nil
+}
+
 // story returns the steps of the story, in order.
 func (d *Drill) story(stopWriting func()) []step {
-	if d.cfg.Story == StoryUnits {
+	switch d.cfg.Story {
+	case StoryUnits:
 		return d.unitSteps(stopWriting)
+	case StorySale:
+		return d.sale.story()
+	case StoryPostgres, StoryMariaDB:
+		return d.bank.story()
 	}
 	return d.discoverySteps(stopWriting)
 }
@@ -66,6 +110,9 @@ func (d *Drill) discoverySteps(stopWriting func()) []step {
 		},
 	}
 }
+
+// hasGuards reports whether the story has workloads with guards, whose records the rules of units judge.
+func (d *Drill) hasGuards() bool { return d.cfg.Story == StoryUnits || d.cfg.Story == StorySale }
 
 // victim returns the region that the steps cut off and kill.
 func (d *Drill) victim() string { return d.site.Estate().Places()[0].Region }

@@ -150,7 +150,7 @@ func (d *Drill) draw() string {
 	fmt.Fprintf(&b, "\n%sstep %d  %s%s  %s%s%s\n", bold, s.step, s.name, plain, faint, s.what, plain)
 	fmt.Fprintf(&b, "%6.1f s  %d requests, %d failed\n\n", s.at.Seconds(), s.requests, s.failed)
 
-	centers := d.fullPlaces()
+	centers := d.shownPlaces()
 	fmt.Fprintf(
 		&b,
 		"  %-10s %-8s %-28s %8s %7s %8s %8s   served by\n",

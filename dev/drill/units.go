@@ -207,7 +207,7 @@ func (d *Drill) cutRegion(ctx context.Context) error {
 	if err := d.site.Cut(cut.Between{From: cut.Selector{Region: region}}); err != nil {
 		return err
 	}
-	d.networkCut = true
+	d.staysDown = true
 	d.recorder.mark(report.MarkPolicy, "", "the network of "+region+" is cut")
 	begun := record.Now()
 	if d.browsers != nil { // the region's own gateway goes on reaching the old cell, whose guard admits a slow handler at the last moment
@@ -240,7 +240,7 @@ func (d *Drill) heal(ctx context.Context) error {
 	if err := d.site.Heal(); err != nil {
 		return err
 	}
-	d.networkCut = false
+	d.staysDown = false
 	d.recorder.mark(report.MarkPolicy, "", "the network is whole again")
 	if err := d.restore(ctx); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/unitization/shed"
 )
 
 // unavailable contains phrases from grpc-go's errors with the code Unavailable, which has no finer classes. The first class with a
@@ -15,6 +16,7 @@ var unavailable = []struct {
 	cause   string
 	phrases []string
 }{
+	{record.CauseDropped, []string{"RPC is dropped", "drop overload"}}, // the second phrase is Envoy's
 	{
 		record.CauseBroken,
 		[]string{"error reading from server", "transport is closing", "connection reset", "closed the connection",
@@ -33,6 +35,9 @@ var unavailable = []struct {
 
 // cause returns the class of a failed request, as the client saw it.
 func cause(err error, sent bool) string {
+	if shed.IsRefusal(err) {
+		return record.CauseOverloaded
+	}
 	st := status.Convert(err)
 	switch st.Code() {
 	case codes.DeadlineExceeded:

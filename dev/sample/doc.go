@@ -30,5 +30,13 @@
 // begins, and therefore before a freeze could be acknowledged. Journals, records and logs are files that survive SIGKILL, and the
 // verdict uses nothing else (drill/oracle).
 //
+// # Sales
+//
+// In a sale, one service has a fixed capacity, and its clients follow a Scene: a file that says how many calls they make, and which
+// instances fail. Each call has an importance, and passes the adaptive limit of package shed. Both sides record when the machine
+// did not let them run.
+//
+// # Stopping
+//
 // When a Server stops, its guards drain first, then the servers stop, and then its ledgers, since each of them needs the next.
 package sample

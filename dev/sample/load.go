@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -136,17 +135,11 @@ func (l *Load) record() (*record.Writer, error) {
 	if l.cfg.Records == "" {
 		return nil, nil
 	}
-	if err := os.MkdirAll(l.cfg.Records, 0o755); err != nil {
-		return nil, err
-	}
-	begun := record.Now()
-	writer, err := record.Create(
-		filepath.Join(l.cfg.Records, fmt.Sprintf("%s-%d%s", l.cfg.Name, begun, record.FileExtension)),
-	)
+	writer, err := createRecords(l.cfg.Records, l.cfg.Name)
 	if err != nil {
 		return nil, err
 	}
-	opened := record.Line{What: record.Opened, At: begun, Client: l.cfg.Center, Region: l.cfg.Region, PID: os.Getpid()}
+	opened := record.Line{What: record.Opened, At: record.Now(), Client: l.cfg.Center, Region: l.cfg.Region, PID: os.Getpid()}
 	if err := writer.Write(opened); err != nil {
 		return nil, err
 	}
@@ -191,7 +184,12 @@ func (l *Load) call(ctx context.Context, writer *record.Writer) error {
 	}
 	l.counting.Store(true)
 	var all sync.WaitGroup
+	var err error
 	for name, conn := range conns {
+		if sale := l.cfg.Sale; sale != nil && sale.Service == name {
+			all.Go(func() { err = l.shop(ctx, writer, conn) })
+			continue
+		}
 		all.Go(func() {
 			l.openLoop(ctx, l.cfg.rate(), func(n uint64) { l.one(writer, name, conn, n) })
 		})
@@ -200,7 +198,7 @@ func (l *Load) call(ctx context.Context, writer *record.Writer) error {
 		all.Go(func() { l.openLoop(ctx, stream.rate(), stream.one) })
 	}
 	all.Wait()
-	return nil
+	return err
 }
 
 func becomesReady(ctx context.Context, conn *grpc.ClientConn) bool {

@@ -48,6 +48,31 @@ type LoadConfig struct {
 	Relays []Peer `json:"relays,omitempty"`
 	// Certificates contain the client's identity for the relays.
 	Certificates identity.Files `json:"certificates,omitzero"`
+	// Sale replaces the steady requests to one service. It may be nil.
+	Sale *Sale `json:"sale,omitempty"`
+}
+
+// Sale makes the calls to a service follow a Scene. Each call has an importance.
+type Sale struct {
+	// Service is one of Services. It must not belong to units.
+	Service string `json:"service"`
+	// Scene is the file with the Scene.
+	Scene string `json:"scene"`
+	// Gateway is the address of a gateway without TLS, and Host the service's public name. If they are set, a part of the calls goes
+	// through the gateway.
+	Gateway string `json:"gateway,omitempty"`
+	Host    string `json:"host,omitempty"`
+}
+
+func (s *Sale) validate(services []string) error {
+	errs := []error{process.Required("sale.scene", s.Scene)}
+	if !slices.Contains(services, s.Service) {
+		errs = append(errs, fmt.Errorf("sale.service: %q must be among services", s.Service))
+	}
+	if s.Gateway != "" {
+		errs = append(errs, process.Address("sale.gateway", s.Gateway), process.Required("sale.host", s.Host))
+	}
+	return errors.Join(errs...)
 }
 
 // Writes is a steady stream of writes to one service.
@@ -109,6 +134,9 @@ func (c *LoadConfig) Validate() error {
 			errs = append(errs, fmt.Errorf("%s: %g must be between 0 (the default, 1) and %d writes a second for each shard",
 				field("rate"), w.Rate, maxWriteRate))
 		}
+	}
+	if c.Sale != nil {
+		errs = append(errs, c.Sale.validate(c.Services))
 	}
 	errs = append(errs, validatePeers("relays", c.Relays))
 	if len(c.Writes) > 0 {

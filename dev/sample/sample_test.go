@@ -22,6 +22,7 @@ import (
 	"pentad.dev/pentad/dev/sample/record"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
+	"pentad.dev/pentad/unitization/shed"
 )
 
 func TestEveryServiceAnswersWithItsOriginAndIsHealthy(t *testing.T) {
@@ -165,6 +166,9 @@ func TestCauses(t *testing.T) {
 			record.CauseUnreachable},
 		{status.Error(codes.Unavailable, "no children to pick from"), false, record.CauseNoEndpoints},
 		{status.Error(codes.Unavailable, "weighted_target: no targets to pick from"), false, record.CauseNoEndpoints},
+		{status.Error(codes.Unavailable, "RPC is dropped"), false, record.CauseDropped},
+		{status.Error(codes.Unavailable, "drop overload"), true, record.CauseDropped},
+		{&shed.Refusal{Importance: 3}, true, record.CauseOverloaded},
 		{status.Error(codes.Unavailable, "something new"), false, record.CauseOther},
 		{status.Error(codes.DeadlineExceeded, "context deadline exceeded"), true, record.CauseDeadline},
 		{status.Error(codes.FailedPrecondition, "no"), true, record.CauseAnswer},

@@ -39,6 +39,7 @@ type Server struct {
 	listeners process.Listeners
 	log       *slog.Logger
 	cut       *cut.Cut
+	scene     *sceneFile
 	// journal is nil if no instance has a guard.
 	journal    *record.Journal
 	identities []*identity.Source
@@ -68,7 +69,7 @@ type instance struct {
 // nothing open. It also registers the address schemes of relays with this process's gRPC (see package bootstrap).
 func NewServer(cfg ServerConfig, log *slog.Logger) (_ *Server, err error) {
 	ipv4.Register()
-	s := &Server{cfg: cfg, log: log}
+	s := &Server{cfg: cfg, log: log, scene: newSceneFile(cfg.Scene)}
 	defer func() {
 		if err != nil {
 			s.close()
@@ -111,6 +112,12 @@ func (s *Server) newInstance(in Instance) (*instance, error) {
 		h.permission = one.guarded.permission
 		options = append(options, grpc.UnaryInterceptor(one.guarded.unary()),
 			grpc.StreamInterceptor(one.guarded.guard.StreamServerInterceptor()))
+	} else if s.cfg.Scene != "" {
+		interceptors, err := s.saleInterceptors(in)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, grpc.ChainUnaryInterceptor(interceptors...))
 	}
 	if s.cfg.XDS {
 		server, err := xds.NewGRPCServer(append(options,
@@ -155,6 +162,12 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, one := range s.instances {
 		group.Go(func() error { return s.serve(one) })
 		group.Go(func() error { return one.guard(ctx) })
+	}
+	if s.cfg.Scene != "" {
+		group.Go(func() error { s.scene.run(ctx, s.log); return nil })
+		if s.cfg.Records != "" {
+			group.Go(func() error { return s.recordStalls(ctx) })
+		}
 	}
 	group.Go(func() error {
 		return process.Admin{

@@ -39,11 +39,11 @@ const foreignEntry = `{"apiVersion": "networking.istio.io/v1", "kind": "ServiceE
 "spec": {"hosts": ["pay.test"]}}`
 
 // A cluster joins before Istio's CRDs are installed. TestClusters checks what takes a minute: the Cluster's condition, and that Kubernetes
-// deletes the entries when a cluster leaves.
-func TestAClusterGetsServiceEntries(t *testing.T) {
+// deletes the entries when a cluster leaves. The same cluster shows external metrics, which need a join and upgrades too.
+func TestAClusterGetsServiceEntriesAndExternalMetrics(t *testing.T) {
 	w := open(t, kube.Spec{Name: "hz-a"})
 	f, c := w.federate(process.Place{Region: "hangzhou", Center: "hz-a"}), w.clusters[0]
-	f.must(f.install(f.within(), c, "hz-a", "--istio"))
+	f.must(f.install(f.within(), c, "hz-a", "--istio", "--external-metrics"))
 	f.troubled("install Istio")
 	f.installIstio(c)
 	f.entry(c, "orders")
@@ -80,7 +80,9 @@ func TestAClusterGetsServiceEntries(t *testing.T) {
 	f.troubled("serviceentries.networking.istio.io in its Kubernetes cluster: apply the manifest")
 
 	t.Log("an upgrade restores the right, and the new agent leaves the entry as it is")
-	f.upgradeCluster(c)
+	f.plannedIs(c, "0")
+	f.upgradeCluster(c, "--external-metrics=false")
+	f.noAPIService(c)
 	f.must(c.Apply(f.within(), shop(c.Name(), "stock")))
 	f.entry(c, "stock")
 	f.entry(c, "cards")
@@ -99,6 +101,9 @@ func TestAClusterGetsServiceEntries(t *testing.T) {
 		return err
 	}))
 	f.onlyEntries(c, "pentad-pay")
+
+	t.Log("both replicas of the agent serve external metrics, to kube-apiserver only")
+	f.autoscale(c)
 }
 
 // module returns the folder of a module that go.mod requires.

@@ -43,11 +43,11 @@ func (s *story) upgrade() {
 }
 
 // upgradeCluster applies the manifest of `pentad cluster upgrade`, and waits until all pods of Pentad are replaced.
-func (f *federation) upgradeCluster(c providers.Cluster) {
+func (f *federation) upgradeCluster(c providers.Cluster, options ...string) {
 	f.Helper()
 	before, err := running(f.within(), c)
 	f.must(err)
-	text, err := f.printed(f.within(), "upgrade", c.Name(), "--image", pentadImage)
+	text, err := f.printed(f.within(), append([]string{"upgrade", c.Name(), "--image", pentadImage}, options...)...)
 	f.must(err)
 	f.must(c.Apply(f.within(), text))
 	f.must(kube.Until(f.within(), func() error {

@@ -81,7 +81,7 @@ func startEstateOf(t testing.TB, text, callersIn string) *estate {
 	var err error
 	e.site, err = dev.Open(dev.Config{
 		Estate: file, Data: filepath.Join(e.data, "estate"), Binary: e.binary, Out: io.Discard, Log: slog.New(slog.DiscardHandler),
-		StopGrace: patience,
+		StopGrace: patience, LocalRegistries: true,
 	})
 	e.must(err)
 	t.Cleanup(func() {
@@ -212,7 +212,8 @@ func (e *estate) replace() {
 // seconds old.
 func (e *estate) startAgain(relay string) {
 	e.Helper()
-	log := e.path("logs", "agent-"+center+".log")
+	place := strings.TrimPrefix(relay[:strings.LastIndexByte(relay, '-')], "relay-") // as in relay-hz-a-1
+	log := e.path("logs", "agent-"+place+".log")
 	before, err := os.ReadFile(log)
 	e.must(err)
 	e.must(e.site.Supervisor().Start(relay))

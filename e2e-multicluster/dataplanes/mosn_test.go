@@ -150,6 +150,23 @@ func TestMOSNUsesTheNearestTierByWeightAndLimitsCalls(t *testing.T) {
 	}
 }
 
+func TestMOSNFollowsACutover(t *testing.T) {
+	address := goldenMOSN(t, "cutover-mosn.yaml", "grpc")
+	until(t, "MOSN has the service", func() error { return request{path: "/", status: 200}.check(address) })
+	call, got := httpCall(t, address, "orders", false), map[string]int{}
+	for range 1000 {
+		answer, err := call(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		got[answer]++
+	}
+	outside := 1000 - got["127.1.0.1 HTTP/1.1"]
+	if t.Log(got); outside < 10 || outside > 50 {
+		t.Errorf("got %d calls outside the registry, want about 23", outside)
+	}
+}
+
 func TestMOSNRoutesHTTPRequestsByShard(t *testing.T) {
 	address := goldenMOSN(t, "mosn-units.yaml", "rpc")
 	shard := func(value string) map[string]string { return map[string]string{"x-pentad-shard": value} }

@@ -44,6 +44,7 @@ func TestPoliciesOfTheManualDoWhatItSays(t *testing.T) {
 		{"Retries 1", way.repeats},
 		{"Circuit breaker 1", way.breaks},
 		{"Rate limit 1", way.limitsRate},
+		{"Importance 1", way.stampsImportance},
 		{"Mirrors 1", way.mirrors},
 		{"Faults 1", way.injectsFaults},
 		{"Lanes 1", way.followsLanes},

@@ -156,7 +156,10 @@ func (w way) call(path string, headers ...string) (string, []arrival) {
 func (f *fleet) newID() string { return strconv.FormatInt(f.calls.Add(1), 10) }
 
 // ways starts an Envoy and a gRPC client.
-func (f *fleet) ways() []way {
+func (f *fleet) ways() []way { return f.waysTo("orders") }
+
+// waysTo is like ways, for any service with the ports of orders.
+func (f *fleet) waysTo(service string) []way {
 	relays := f.site.Relays(f.callersIn)
 	free := freeAddresses(f.T, 2)
 	config := f.printBootstrap("envoy", "envoy", append(f.directly(relays...), "--listen", free[0], "--admin", free[1], "--secrets", f.TempDir())...)
@@ -164,9 +167,9 @@ func (f *fleet) ways() []way {
 	resolver, err := xds.NewXDSResolverWithConfigForTesting(f.printBootstrap("grpc", "grpc", f.directly(relays...)...))
 	f.must(err)
 	return []way{
-		f.overHTTP("HTTP through Envoy", free[0], "orders"),
-		f.overGRPC("gRPC through Envoy", free[0], grpc.WithAuthority("orders:9002")),
-		f.overGRPC("gRPC library", "xds:///orders:9002", grpc.WithResolvers(resolver)),
+		f.overHTTP("HTTP through Envoy", free[0], service),
+		f.overGRPC("gRPC through Envoy", free[0], grpc.WithAuthority(service+":9002")),
+		f.overGRPC("gRPC library", "xds:///"+service+":9002", grpc.WithResolvers(resolver)),
 	}
 }
 
@@ -204,8 +207,8 @@ func (f *fleet) overHTTP(name, address, host string) way {
 	}}
 }
 
-func (f *fleet) overGRPC(name, target string, option grpc.DialOption) way {
-	conn, err := grpc.NewClient(target, option, grpc.WithTransportCredentials(insecure.NewCredentials()))
+func (f *fleet) overGRPC(name, target string, options ...grpc.DialOption) way {
+	conn, err := grpc.NewClient(target, append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	f.must(err)
 	f.Cleanup(func() { _ = conn.Close() })
 	statuses := map[codes.Code]string{codes.Unavailable: "503", codes.ResourceExhausted: "429", codes.DeadlineExceeded: "504"}

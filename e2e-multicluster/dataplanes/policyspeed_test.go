@@ -24,6 +24,40 @@ import (
 // is the write itself, which two servers commit.
 func BenchmarkPolicyChange(b *testing.B) {
 	f := startFleet(b)
+	f.addOthers()
+	versions, i := []string{v1InHangzhou, "hz-beta"}, 0
+	apply := func() {
+		f.applyPolicies(ordersPolicy(fmt.Sprintf("split: [{version: v1, weight: %d}, {version: v2, weight: %d}]", 1-i%2, i%2)))
+	}
+	apply()
+	ways := f.waysWithOthers(versions[0])
+	pushed := f.watchRoutes(watchingStreams)
+	await := map[string]func(){"streams": func() {
+		for range watchingStreams {
+			<-pushed
+		}
+	}}
+	await["streams"]()
+	for name, w := range ways {
+		await[name] = func() {
+			for got := ""; !slices.Contains(strings.Fields(versions[i%2]), got); time.Sleep(time.Millisecond) {
+				got, _ = w.call(anyMethod)
+			}
+		}
+	}
+	times := &arrivalTimes{}
+	for i = 1; b.Loop(); i++ {
+		times.measure(apply, await)
+		time.Sleep(50 * time.Millisecond)
+	}
+	times.report(b)
+}
+
+// watchingStreams is how many streams of a benchmark request the routes of orders.
+const watchingStreams = 200
+
+// addOthers registers 10,000 other services.
+func (f *fleet) addOthers() {
 	services := f.more()
 	for i := range 10_000 {
 		services = append(services, object{
@@ -33,59 +67,61 @@ func BenchmarkPolicyChange(b *testing.B) {
 	}
 	f.more = func() []object { return services }
 	f.register()
-	versions := []string{v1InHangzhou, "hz-beta"}
-	apply := func(i int) {
-		f.applyPolicies(ordersPolicy(fmt.Sprintf("split: [{version: v1, weight: %d}, {version: v2, weight: %d}]", 1-i%2, i%2)))
-	}
-	apply(0)
+}
+
+// waysWithOthers starts an Envoy and a gRPC client. It returns when the Envoy has the other services, and both reach some instances.
+func (f *fleet) waysWithOthers(instances string) map[string]way {
 	ways := slices.Delete(f.ways(), 1, 2)
-	until(b, "Envoy has all services", func() error {
+	hasAll := func() error {
 		text, err := f.proxies[0].page("/stats?filter=^cluster_manager.active_clusters")
 		if err != nil {
 			return err
 		}
 		return matches(text, `.*: \d{5}`)
-	})
+	}
+	// On a busy machine, the agent may take minutes to read so many services.
+	for end := time.Now().Add(4 * patience); hasAll() != nil && time.Now().Before(end); {
+		time.Sleep(time.Second)
+	}
+	until(f.T, "Envoy has all services", hasAll)
 	for _, w := range ways {
-		until(b, w.name+" reaches v1", func() error { return w.reaches(versions[0], anyMethod) })
+		until(f.T, w.name+" reaches "+instances, func() error { return w.reaches(instances, anyMethod) })
 	}
-	const streams = 200
-	pushed := f.watchRoutes(streams)
-	await := map[string]func(i int){"streams": func(int) {
-		for range streams {
-			<-pushed
-		}
-	}}
-	await["streams"](0)
-	for name, w := range map[string]way{"envoy": ways[0], "grpc": ways[1]} {
-		await[name] = func(i int) {
-			for got := ""; !slices.Contains(strings.Fields(versions[i%2]), got); time.Sleep(time.Millisecond) {
-				got, _ = w.call(anyMethod)
-			}
-		}
+	return map[string]way{"envoy": ways[0], "grpc": ways[1]}
+}
+
+// arrivalTimes collects how long writes take, and how long until they have arrived somewhere.
+type arrivalTimes struct {
+	mu sync.Mutex
+	// took is in milliseconds.
+	took map[string][]float64
+}
+
+// measure makes a write, and notes when it and each function in await return.
+func (a *arrivalTimes) measure(write func(), await map[string]func()) {
+	if a.took == nil {
+		a.took = map[string][]float64{}
 	}
-	var mu sync.Mutex
-	took := map[string][]float64{}
-	for i := 1; b.Loop(); i++ {
-		var group sync.WaitGroup
-		begun := time.Now()
-		record := func(name string) {
-			mu.Lock()
-			defer mu.Unlock()
-			took[name] = append(took[name], time.Since(begun).Seconds()*1000)
-		}
-		for name, wait := range await {
-			group.Go(func() { wait(i); record(name) })
-		}
-		apply(i)
-		record("write")
-		group.Wait()
-		time.Sleep(50 * time.Millisecond)
+	var group sync.WaitGroup
+	begun := time.Now()
+	record := func(name string) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.took[name] = append(a.took[name], time.Since(begun).Seconds()*1000)
 	}
+	for name, wait := range await {
+		group.Go(func() { wait(); record(name) })
+	}
+	write()
+	record("write")
+	group.Wait()
+}
+
+func (a *arrivalTimes) report(b *testing.B) {
 	at := func(name string, percent int) float64 {
-		return slices.Sorted(slices.Values(took[name]))[len(took[name])*percent/100]
+		return slices.Sorted(slices.Values(a.took[name]))[len(a.took[name])*percent/100]
 	}
-	for name := range took {
+	for name := range a.took {
 		b.ReportMetric(at(name, 50), name+"-p50-ms")
 		b.ReportMetric(at(name, 99), name+"-p99-ms")
 		b.ReportMetric(at(name, 99)/at("write", 99), name+"-p99/write")

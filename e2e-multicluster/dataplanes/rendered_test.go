@@ -203,7 +203,7 @@ func serveResources(t testing.TB, class render.Class, log *feed.Log) string {
 	server, err := serve.New(serve.Config{View: serve.View{
 		Resources: log,
 		Listeners: func(n serve.Node) ([]string, error) {
-			if n.Agent == serve.MOSN {
+			if n.Agent == serve.MOSN || class == render.ClassGRPC {
 				return nil, nil
 			}
 			return class.Listeners(n.Metadata)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -54,6 +55,8 @@ func objects(ctx context.Context, c *client.Client) ([]byte, error) {
 		func() (runtime.Object, error) { return c.Unitizations().List(ctx, own) },
 		func() (runtime.Object, error) { return c.Switchovers().List(ctx, own) },
 		func() (runtime.Object, error) { return c.Estates().List(ctx, own) },
+		func() (runtime.Object, error) { return shifts(ctx, c, own) },
+		func() (runtime.Object, error) { return registries(ctx, c, own) },
 	}
 	if len(lists) != len(v1alpha1.Kinds()) {
 		return nil, fmt.Errorf("%d kinds are compared, and there are %v: add the new ones", len(lists), v1alpha1.Kinds())
@@ -69,6 +72,34 @@ func objects(ctx context.Context, c *client.Client) ([]byte, error) {
 		}
 	}
 	return all.Bytes(), nil
+}
+
+// shifts lists the TrafficShifts, without the list's revision. The released build doesn't know the kind, so it holds none.
+func shifts(ctx context.Context, c *client.Client, options metav1.ListOptions) (runtime.Object, error) {
+	held := &v1alpha1.TrafficShiftList{}
+	list, err := c.TrafficShifts().List(ctx, options)
+	if apierrors.IsNotFound(err) {
+		return held, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	held.Items = append(held.Items, list.Items...)
+	return held, nil
+}
+
+// registries lists the Registries, as shifts lists the TrafficShifts.
+func registries(ctx context.Context, c *client.Client, options metav1.ListOptions) (runtime.Object, error) {
+	held := &v1alpha1.RegistryList{}
+	list, err := c.Registries().List(ctx, options)
+	if apierrors.IsNotFound(err) {
+		return held, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	held.Items = append(held.Items, list.Items...)
+	return held, nil
 }
 
 // state is what one server's backup holds.

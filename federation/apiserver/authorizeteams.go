@@ -102,7 +102,26 @@ func (ownPolicies) Validate(_ context.Context, a admission.Attributes, _ admissi
 				service, AdminGroup, TeamPrefix))
 		}
 	}
+	// No importance means the highest one, so removing it needs an admin too, and so does deleting the policy.
+	if !equality.Semantic.DeepEqual(importancesOf(a.GetObject()), importancesOf(a.GetOldObject())) {
+		return admission.NewForbidden(a, fmt.Errorf("spec.importance: deciding which calls are shed first requires group %s: the groups %s* must keep this field, "+
+			"and the match and the importance of routes that have one", AdminGroup, TeamPrefix))
+	}
 	return nil
+}
+
+// importancesOf returns the parts of a policy that give calls an importance. The last one is the service's own. The object may be nil.
+func importancesOf(object runtime.Object) (all []v1alpha1.Route) {
+	policy, ok := object.(*v1alpha1.ServicePolicy)
+	if !ok {
+		return nil
+	}
+	for _, r := range append(slices.Clone(policy.Spec.Routes), v1alpha1.Route{Importance: policy.Spec.Importance}) {
+		if r.Importance != 0 {
+			all = append(all, v1alpha1.Route{Match: r.Match, Importance: r.Importance})
+		}
+	}
+	return all
 }
 
 // mirrorsOf returns the other services that get copies of calls by a policy. The object may be nil.

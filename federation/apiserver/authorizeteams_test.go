@@ -58,6 +58,13 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 		{AdminGroup, "PATCH", policies + "/orders", asMerge, mirror, http.StatusOK},
 		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"retries":{"count":1}}}`, http.StatusOK},
 
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"importance":2}}`, http.StatusForbidden},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"routes":[{"importance":2}]}}`, http.StatusForbidden},
+		{AdminGroup, "PATCH", policies + "/orders", asMerge, `{"spec":{"importance":2}}`, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"capacity":{"callsPerInstance":100}}}`, http.StatusOK},
+		{team, "PATCH", policies + "/orders", asMerge, `{"spec":{"importance":null}}`, http.StatusForbidden},
+		{team, "DELETE", policies + "/orders", asJSON, "", http.StatusForbidden},
+
 		{namespace, "PATCH", policies + "/payments", asMerge, label, http.StatusOK},
 		{namespace, "POST", policies, asJSON, policy("stock", "stock.shop"), http.StatusCreated},
 		{namespace, "POST", policies, asJSON, policy("deep", "a.b.shop"), http.StatusForbidden},

@@ -46,6 +46,8 @@ type Config struct {
 	Services func() []string
 	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
 	DataPlanes v1alpha1.DataPlanes
+	// Precheck stops approvals while a check of a store is red.
+	Precheck registry.Precheck
 	// Ready is part of /readyz. It returns nil if the server may get traffic. It may be nil.
 	Ready func() error
 	// Pages serves the paths below /pentad/ and /v1/, beside the objects. Users who may read objects may use GET there, and

@@ -53,6 +53,10 @@ const (
 	breakAge
 	// breakNetwork takes the endpoints of all networks.
 	breakNetwork
+	// breakLost treats the endpoints of a lost registry like live ones.
+	breakLost
+	// breakUnmark keeps an endpoint inside a registry, or lost, although another source names it.
+	breakUnmark
 )
 
 func (b breakage) has(rule breakage) bool { return planted.Enabled && b&rule != 0 }

@@ -40,9 +40,12 @@ type entry struct {
 // source is one feed of one cluster.
 type source struct {
 	id       feed.ID
+	name     string
 	cluster  *cluster
 	services map[string]*contribution
 	routes   map[string]decoded[*modelpb.Route]
+	// lost is true while the feed says that its registry doesn't answer.
+	lost bool
 }
 
 // contribution is the part of one feed that is about one service. The slices count only together with the Service
@@ -181,6 +184,7 @@ func (c *Catalog) sourceOf(id feed.ID, clusterName string) *source {
 	src, ok := c.sources[id]
 	if !ok {
 		src = &source{id: id, cluster: c.clusterOf(clusterName), services: map[string]*contribution{}, routes: map[string]decoded[*modelpb.Route]{}}
+		_, src.name, _ = model.SplitFeedID(id)
 		c.sources[id] = src
 		src.cluster.sources[id] = src
 	}

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"time"
 
-	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -35,9 +34,8 @@ func (c *Catalog) Exports(service string) []Export {
 		if con.service.message == nil {
 			continue
 		}
-		_, source, _ := model.SplitFeedID(con.source.id)
 		one := Export{
-			Cluster: con.source.cluster.name, Source: source, Silent: con.source.cluster.silent, Ports: con.service.message.GetPorts(),
+			Cluster: con.source.cluster.name, Source: con.source.name, Silent: con.source.cluster.silent, Ports: con.service.message.GetPorts(),
 		}
 		created := con.service.message.GetCreatedUnixMs()
 		if cluster := c.intent.clusters[one.Cluster].message; cluster != nil {
@@ -77,7 +75,7 @@ func (s *Slice) Whole() iter.Seq2[Endpoint, []uint16] {
 	return func(yield func(Endpoint, []uint16) bool) {
 		n := len(s.portNames)
 		for i, e := range s.endpoints {
-			one := Endpoint{Address: e.ip(), State: modelpb.EndpointState(e.state), Weight: e.weight}
+			one := Endpoint{Address: e.ip(), State: modelpb.EndpointState(e.state), Weight: e.weight, Side: s.side, Lost: s.lost}
 			if s.details != nil {
 				one.Details = s.details[i]
 			}

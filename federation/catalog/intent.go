@@ -17,6 +17,7 @@ import (
 const (
 	kindCenter        = "Center"
 	kindCluster       = "Cluster"
+	kindRegistry      = "Registry"
 	kindServicePolicy = "ServicePolicy"
 	kindUnitization   = "Unitization"
 )
@@ -24,7 +25,8 @@ const (
 // reads reports whether the catalog uses a kind of the intent feed.
 func reads(kind string) bool {
 	switch kind {
-	case kindCenter, kindCluster, kindServicePolicy, kindUnitization, model.KindOwnership, model.KindLiveness, model.KindIdentity:
+	case kindCenter, kindCluster, kindRegistry, kindServicePolicy, kindUnitization,
+		model.KindOwnership, model.KindLiveness, model.KindIdentity, model.KindShift:
 		return true
 	}
 	return false
@@ -42,6 +44,12 @@ type intent struct {
 	// revoked holds the revoked workloads, and revocations counts its changes.
 	revoked     map[string]decoded[*modelpb.Identity]
 	revocations uint64
+
+	// shifts holds the running TrafficShifts.
+	shifts map[string]decoded[steered]
+
+	// registries holds the cutover of each Registry.
+	registries map[string]decoded[declaredCutover]
 
 	// livenesses holds the quorum's decisions, by cluster.
 	livenesses map[string]decoded[*modelpb.Liveness]
@@ -62,7 +70,9 @@ func newIntent() intent {
 		policies: map[string]decoded[*v1alpha1.ServicePolicySpec]{},
 		policyOf: map[string][]string{},
 		revoked:  map[string]decoded[*modelpb.Identity]{},
+		shifts:   map[string]decoded[steered]{},
 
+		registries: map[string]decoded[declaredCutover]{},
 		livenesses: map[string]decoded[*modelpb.Liveness]{},
 
 		unitizations: map[string]decoded[*v1alpha1.UnitizationSpec]{},
@@ -130,11 +140,13 @@ func (c *Catalog) applyIntent(b feed.Batch, touched changes) {
 	}
 	undeclareUnnamed(c, kindCenter, c.intent.centers, named, touched)
 	undeclareUnnamed(c, kindCluster, c.intent.clusters, named, touched)
+	undeclareUnnamed(c, kindRegistry, c.intent.registries, named, touched)
 	undeclareUnnamed(c, kindServicePolicy, c.intent.policies, named, touched)
 	undeclareUnnamed(c, kindUnitization, c.intent.unitizations, named, touched)
 	undeclareUnnamed(c, model.KindOwnership, c.intent.ownerships, named, touched)
 	undeclareUnnamed(c, model.KindLiveness, c.intent.livenesses, named, touched)
 	undeclareUnnamed(c, model.KindIdentity, c.intent.revoked, named, touched)
+	undeclareUnnamed(c, model.KindShift, c.intent.shifts, named, touched)
 }
 
 func undeclareUnnamed[M any](c *Catalog, kind string, held map[string]decoded[M], named map[recordID]struct{},
@@ -159,6 +171,8 @@ func (c *Catalog) declare(kind, name string, value []byte, touched changes) erro
 		return err
 	case kindCluster:
 		return c.declareCluster(name, value, touched)
+	case kindRegistry:
+		return c.declareRegistry(name, value, touched)
 	case kindUnitization:
 		return c.declareUnitization(name, value, touched)
 	case model.KindOwnership:
@@ -167,6 +181,8 @@ func (c *Catalog) declare(kind, name string, value []byte, touched changes) erro
 		return c.declareLiveness(name, value, touched)
 	case model.KindIdentity:
 		return c.declareIdentity(name, value)
+	case model.KindShift:
+		return c.declareShift(name, value, touched)
 	default:
 		return c.declarePolicy(name, value, touched)
 	}

@@ -37,11 +37,12 @@ func (c *Catalog) merge(name string, e *entry, more bool) *Service {
 	}
 	s := &Service{Name: name}
 	if old := e.merged; old != nil && !more {
-		s.Ports, s.Conflicts, s.Details, s.Policy = old.Ports, old.Conflicts, old.Details, old.Policy
+		s.Ports, s.Conflicts, s.Details, s.Policy, s.Shift = old.Ports, old.Conflicts, old.Details, old.Policy, old.Shift
 	} else {
 		c.mergeDetails(s, slices.SortedFunc(slices.Values(exports), c.older))
 	}
-	s.Clusters = c.mergeClusters(exports, s.Ports)
+	s.Cutovers = c.intent.cutovers(exports)
+	s.Clusters = c.mergeClusters(exports, s.Ports, s.Cutovers)
 	var units *Units
 	if e.merged != nil {
 		units = e.merged.Units
@@ -57,7 +58,7 @@ func (c *Catalog) mergeDetails(s *Service, exports []export) {
 	if c.broken.has(breakOneSided) {
 		s.Conflicts = slices.DeleteFunc(s.Conflicts, func(c Conflict) bool { return equalPort(c.Declared, c.Used) })
 	}
-	s.Policy = c.intent.policy(s.Name)
+	s.Policy, s.Shift = c.intent.policy(s.Name), c.intent.shift(s.Name)
 }
 
 // older orders exports by age, the oldest first. The other keys make the order total.
@@ -150,8 +151,8 @@ func comparePorts(a, b *modelpb.Port) int {
 }
 
 // mergeClusters groups the endpoints by cluster. The exports must be sorted by cluster and feed.
-func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port) []ClusterEndpoints {
-	out := make([]ClusterEndpoints, 0, len(exports))
+func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port, cutovers []Cutover) []ClusterEndpoints {
+	out, marked := make([]ClusterEndpoints, 0, len(exports)), false
 	for _, ex := range exports {
 		if last := len(out) - 1; last < 0 || out[last].Cluster != ex.source.cluster.name {
 			out = append(out, ClusterEndpoints{
@@ -164,15 +165,20 @@ func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port) []Clust
 			continue
 		}
 		names := servedPorts(ex.service.message.GetPorts(), ports)
+		m := marks{side: c.intent.side(ex.source, cutovers), lost: ex.source.lost && !c.broken.has(breakLost)}
+		marked = marked || m != marks{}
 		for i := range ex.slices {
 			slice := ex.slices[i].within(ex.bounds)
 			if c.broken.has(breakRange) {
 				slice = ex.slices[i].message
 			}
-			if served := slice.as(names); served != nil && served.Len() > 0 {
+			if served := slice.as(names).marked(m); served != nil && served.Len() > 0 {
 				cl.Slices = append(cl.Slices, served)
 			}
 		}
+	}
+	if marked && len(exports) > 1 && !c.broken.has(breakUnmark) {
+		unmarkShared(out)
 	}
 	if network := c.network(); network != nil && !c.broken.has(breakNetwork) {
 		return seenFrom(out, *network)

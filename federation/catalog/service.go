@@ -31,6 +31,10 @@ type Service struct {
 	Clusters []ClusterEndpoints
 	// Policy is the ServicePolicy for the service. It is nil if there is none.
 	Policy *v1alpha1.ServicePolicySpec
+	// Shift is the running TrafficShift that steers the service. It is nil if there is none.
+	Shift *Shift
+	// Cutovers holds the cutovers of the Registries that import the service, sorted by Registry.
+	Cutovers []Cutover
 	// Units describes how the service is bound to units. It is nil for a plain service.
 	Units *Units
 	// Routes holds the routes of the Gateway API in the holder's own cluster. It is nil if none names the service as a parent.
@@ -80,9 +84,13 @@ type ClusterEndpoints struct {
 type Endpoint struct {
 	Address netip.Addr
 	Port    uint16
-	State   modelpb.EndpointState
+	// Lost is true if no registry that names the endpoint in its cluster answers. It is then used like an endpoint of a silent cluster.
+	Lost  bool
+	State modelpb.EndpointState
 	// Weight is at least 1. Weights of different clusters can't be compared.
 	Weight uint32
+	// Side says which of the service's cutovers moves calls away from the endpoint.
+	Side Side
 	// Details holds further data from the registry. It may be nil, and is shared.
 	Details *modelpb.EndpointDetails
 }
@@ -136,9 +144,9 @@ func (s *Service) equal(o *Service) bool {
 	if s == nil || o == nil {
 		return s == o
 	}
-	return s.Name == o.Name && s.Units.equal(o.Units) && (s.Policy == o.Policy || reflect.DeepEqual(s.Policy, o.Policy)) &&
+	return s.Name == o.Name && s.Units.equal(o.Units) && s.Shift.Equal(o.Shift) && (s.Policy == o.Policy || reflect.DeepEqual(s.Policy, o.Policy)) &&
 		slices.EqualFunc(s.Ports, o.Ports, equalPort) && (s.Details == o.Details || proto.Equal(s.Details, o.Details)) &&
-		slices.EqualFunc(s.Conflicts, o.Conflicts, Conflict.equal) &&
+		slices.EqualFunc(s.Conflicts, o.Conflicts, Conflict.equal) && slices.Equal(s.Cutovers, o.Cutovers) &&
 		slices.EqualFunc(s.Clusters, o.Clusters, func(a, b ClusterEndpoints) bool { return a.equal(&b) })
 }
 

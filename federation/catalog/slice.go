@@ -22,6 +22,8 @@ type Slice struct {
 	ports []uint16
 	// details holds further data from the registry for each endpoint. It is nil if no endpoint has any.
 	details []*modelpb.EndpointDetails
+	origin  []string
+	marks
 }
 
 type packed struct {
@@ -70,6 +72,7 @@ func NewSlice(m *modelpb.EndpointSlice) (*Slice, error) {
 	s := &Slice{
 		unit:      m.GetUnit(),
 		portNames: m.GetPortNames(),
+		origin:    m.GetOrigin(),
 		endpoints: make([]packed, len(m.GetEndpoints())),
 		ports:     make([]uint16, 0, len(m.GetEndpoints())*len(m.GetPortNames())),
 	}
@@ -102,8 +105,11 @@ func (s *Slice) Len() int { return len(s.endpoints) }
 // Unit returns the unit of the endpoints. If it is empty, they belong to every unit with a cell in this cluster.
 func (s *Slice) Unit() string { return s.unit }
 
+// Origin returns the registries by which the endpoints came from other estates, the first one first. The caller must not change it.
+func (s *Slice) Origin() []string { return s.origin }
+
 func (s *Slice) equal(o *Slice) bool {
-	return s == o || s.unit == o.unit && slices.Equal(s.portNames, o.portNames) &&
+	return s == o || s.unit == o.unit && s.marks == o.marks && slices.Equal(s.portNames, o.portNames) && slices.Equal(s.origin, o.origin) &&
 		slices.Equal(s.endpoints, o.endpoints) && slices.Equal(s.ports, o.ports) && slices.EqualFunc(s.details, o.details, sameDetails)
 }
 
@@ -118,6 +124,7 @@ func (s *Slice) all(port string, yield func(Endpoint) bool) bool {
 	for i, e := range s.endpoints {
 		one := Endpoint{
 			Address: e.ip(), Port: s.ports[i*len(s.portNames)+at], State: modelpb.EndpointState(e.state), Weight: e.weight,
+			Side: s.side, Lost: s.lost,
 		}
 		if s.details != nil {
 			one.Details = s.details[i]
@@ -142,19 +149,24 @@ func (s *namedSlice) within(b *Bounds) *Slice {
 		return s.message
 	}
 	if s.admitted == nil || s.admitted.of != s.message || s.admitted.by != b {
-		s.admitted = &admitted{of: s.message, by: b, result: s.message.only(b.admits)}
+		allowed := s.message.only(func(i int) bool { return b.admits(s.message.endpoints[i].ip()) })
+		s.admitted = &admitted{of: s.message, by: b, result: allowed}
 	}
 	return s.admitted.result
 }
 
-// only is the slice with the endpoints whose addresses are wanted. It is s itself if that is all of them.
-func (s *Slice) only(wanted func(netip.Addr) bool) *Slice {
-	if !slices.ContainsFunc(s.endpoints, func(e packed) bool { return !wanted(e.ip()) }) {
+// only returns the slice with the endpoints whose indexes are wanted. It returns s itself if all are wanted.
+func (s *Slice) only(wanted func(int) bool) *Slice {
+	first := 0
+	for first < s.Len() && wanted(first) {
+		first++
+	}
+	if first == s.Len() {
 		return s
 	}
-	kept := &Slice{unit: s.unit, portNames: s.portNames}
+	kept := &Slice{unit: s.unit, portNames: s.portNames, origin: s.origin, marks: s.marks}
 	for i, e := range s.endpoints {
-		if !wanted(e.ip()) {
+		if !wanted(i) {
 			continue
 		}
 		kept.endpoints = append(kept.endpoints, e)

@@ -36,6 +36,9 @@ func (c *Catalog) removeUnnamed(src *source, named map[recordID]struct{}, touche
 			delete(c.rejected, r)
 		}
 	}
+	if _, ok := named[recordID{src.id, model.KindSourceReport, src.name}]; !ok {
+		c.remove(src, model.KindSourceReport, src.name, touched)
+	}
 	for key := range src.routes {
 		if _, ok := named[recordID{src.id, model.KindRoute, key}]; !ok {
 			c.remove(src, model.KindRoute, key, touched)
@@ -60,7 +63,7 @@ func (c *Catalog) remove(src *source, kind, key string, touched changes) {
 }
 
 func (c *Catalog) applyRecord(src *source, r *feed.Record, touched changes) {
-	if r.Kind != model.KindService && r.Kind != model.KindEndpointSlice && r.Kind != model.KindRoute {
+	if r.Kind != model.KindService && r.Kind != model.KindEndpointSlice && r.Kind != model.KindRoute && r.Kind != model.KindSourceReport {
 		return
 	}
 	err := c.put(src, r.Kind, r.Key, r.Value, touched)
@@ -72,8 +75,11 @@ func (c *Catalog) applyRecord(src *source, r *feed.Record, touched changes) {
 
 // put sets the value of a key, or removes the key if value is nil. If it returns an error, nothing has changed.
 func (c *Catalog) put(src *source, kind, key string, value []byte, touched changes) error {
-	if kind == model.KindRoute {
+	switch kind {
+	case model.KindRoute:
 		return c.putRoute(src, key, value)
+	case model.KindSourceReport:
+		return src.putReport(key, value, touched)
 	}
 	service, slice := key, ""
 	if kind == model.KindEndpointSlice {

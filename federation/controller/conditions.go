@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/registries"
 )
 
 const (
@@ -182,7 +183,7 @@ func troubled(object v1alpha1.Object, shown []metav1.Condition, troubles []strin
 		slices.Sort(troubles)
 		text := strings.Join(troubles, "; ")
 		o.implied, o.condition.Status, o.condition.Reason = false, metav1.ConditionFalse, bad
-		o.condition.Message = strings.ToValidUTF8(text[:min(len(text), intent.MaxText)], "")
+		o.condition.Message = clipped(text, intent.MaxText)
 	}
 	return o
 }
@@ -228,7 +229,9 @@ func (l *leadership) failures() failures {
 	}
 	for cluster, of := range l.sourceErrors {
 		for source, err := range of {
-			f.sources[cluster] = append(f.sources[cluster], "source "+source+": "+err)
+			if registries.Report(l.cfg.Feeds, cluster, source).GetImport() == nil { // a Registry has its own conditions
+				f.sources[cluster] = append(f.sources[cluster], "source "+source+": "+err)
+			}
 		}
 	}
 	for _, of := range l.reports {

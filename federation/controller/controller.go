@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -52,6 +53,8 @@ type Config struct {
 	// Unreachable returns, by name, the policies that lead callers to no healthy endpoint. If it is nil, no policy is
 	// reported as unreachable.
 	Unreachable func() map[string]Unreachable
+	// Stores returns what this server knows about the members of all Stores. If it is nil, prechecks and measurements are not reported.
+	Stores func(v1alpha1.Lookup) []stores.Evidence
 	// DataPlanes says which parts of policies data planes can't follow.
 	DataPlanes v1alpha1.DataPlanes
 	// Feeds holds the clusters' feeds, which include the agents' reports.
@@ -100,6 +103,9 @@ func New(cfg Config) (*Controller, error) {
 	}
 	if cfg.Unreachable == nil {
 		cfg.Unreachable = func() map[string]Unreachable { return nil }
+	}
+	if cfg.Stores == nil {
+		cfg.Stores = func(v1alpha1.Lookup) []stores.Evidence { return nil }
 	}
 	return &Controller{cfg: cfg}, nil
 }

@@ -23,6 +23,8 @@
 // The controller accepts an agent's reports only for the store members that this agent drives, whatever its feed
 // contains.
 //
+// It copies the keepers' measurements into the status of switchovers, also of ended ones. One command has all that changed in a round.
+//
 // The controller also expires clusters (rule 11 of intent). Every two seconds it asks all servers which clusters they
 // hear. It proposes that a cluster has expired if, for several rounds, a majority of the voters reports that they
 // listened for the cluster's keepFor and heard nothing, and no server reports otherwise. A server that doesn't answer

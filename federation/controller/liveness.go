@@ -22,10 +22,11 @@ const (
 	messageInterval = 30 * time.Second
 )
 
-// watchClusters asks the servers which clusters they hear, and proposes to withdraw or revive clusters.
+// watchClusters asks the servers which clusters they hear, and proposes to withdraw or revive clusters. In the same rounds,
+// it proposes conditions and measurements.
 func (l *leadership) watchClusters(ctx context.Context) {
 	tracker, reporter := &expiryTracker{}, &reporter{}
-	var said time.Time
+	var said, measureFrom time.Time
 	ticker := time.NewTicker(hearingsInterval)
 	defer ticker.Stop()
 	for {
@@ -40,8 +41,16 @@ func (l *leadership) watchClusters(ctx context.Context) {
 		}
 		hearings := l.cfg.Hearings(ctx)
 		now := l.cfg.now()
+		evidence := l.cfg.Stores(view.Lookup())
+		if view.Level() >= intent.MeasuredLevel && !now.Before(measureFrom) {
+			if due := measurements(evidence); len(due) > 0 && !l.propose(ctx, []proposal{measureProposal(due)}) {
+				measureFrom = now.Add(measureRetry)
+			}
+		}
 		if view.Level() >= v1alpha1.ConditionsLevel {
 			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
+			observed = append(observed, registryObservations(view.Lookup(), hearings, l.cfg.Feeds, now)...)
+			observed = append(observed, precheckObservations(evidence)...)
 			if due := reporter.report(now, observed); len(due) > 0 {
 				l.propose(ctx, []proposal{reportProposal(due)})
 			}

@@ -37,7 +37,7 @@ type Feeds interface {
 type Config struct {
 	// Feeds provides the feeds to read. Required.
 	Feeds Feeds
-	// Own holds feeds that the process writes itself, which replace the copies. It may be nil.
+	// Own holds feeds that the process writes itself, which replace the copies once they have begun. It may be nil.
 	Own *feed.Set
 	// Cluster is the cluster in which the process runs. Its endpoints are at most demoted, and never withdrawn. It may
 	// be empty.
@@ -56,10 +56,14 @@ type Config struct {
 type Reader struct {
 	cfg   Config
 	ready atomic.Bool
+	// syncs carries the requests of Sync. Run closes each channel when it has read all feeds.
+	syncs chan chan struct{}
 
 	mu      sync.RWMutex // guards the following fields
 	catalog *catalog.Catalog
 	cursors map[feed.ID]*feed.Cursor
+	// own holds the feeds whose cursor reads the process's own log, and no longer the copy.
+	own     map[feed.ID]bool
 	silent  map[string]bool
 	started time.Time
 	// revision is the revision of the intent in the catalog.
@@ -83,7 +87,10 @@ func New(cfg Config) *Reader {
 	if cfg.SilentAfter == 0 {
 		cfg.SilentAfter = DefaultSilentAfter
 	}
-	r := &Reader{cfg: cfg, catalog: catalog.New(), cursors: map[feed.ID]*feed.Cursor{}, silent: map[string]bool{}}
+	r := &Reader{
+		cfg: cfg, syncs: make(chan chan struct{}), catalog: catalog.New(), cursors: map[feed.ID]*feed.Cursor{}, own: map[feed.ID]bool{},
+		silent: map[string]bool{},
+	}
 	if cfg.Cluster != "" {
 		r.catalog.Keep(cfg.Cluster)
 	}
@@ -109,6 +116,7 @@ func (r *Reader) Run(ctx context.Context, update func(Update) error) error {
 	defer ticker.Stop()
 	for {
 		var feeds []feed.ID
+		var synced chan struct{}
 		select {
 		case <-ctx.Done():
 			return nil
@@ -116,11 +124,32 @@ func (r *Reader) Run(ctx context.Context, update func(Update) error) error {
 			feeds = watch.Changed()
 		case <-own.C():
 			feeds = own.Changed()
+		case synced = <-r.syncs:
+			feeds = r.feeds()
 		case <-ticker.C:
 		}
 		if err := r.step(feeds, update); err != nil {
 			return err
 		}
+		if synced != nil {
+			close(synced)
+		}
+	}
+}
+
+// Sync waits until Run has read everything that the feeds contained before the call. It fails only if ctx ends first.
+func (r *Reader) Sync(ctx context.Context) error {
+	synced := make(chan struct{})
+	select {
+	case r.syncs <- synced:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case <-synced:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -135,11 +164,18 @@ func (r *Reader) feeds() []feed.ID {
 	return slices.Compact(ids)
 }
 
+// begun returns the process's own log of a feed, if that log has begun. Until then the copy has the feed's last content.
+func (r *Reader) begun(id feed.ID) (*feed.Log, bool) {
+	if r.cfg.Own == nil {
+		return nil, false
+	}
+	log, ok := r.cfg.Own.Get(id)
+	return log, ok && !log.Position().IsZero()
+}
+
 func (r *Reader) log(id feed.ID) (*feed.Log, bool) {
-	if r.cfg.Own != nil {
-		if log, ok := r.cfg.Own.Get(id); ok {
-			return log, true
-		}
+	if log, ok := r.begun(id); ok {
+		return log, true
 	}
 	return r.cfg.Feeds.Set().Get(id)
 }
@@ -152,6 +188,7 @@ func (r *Reader) close() {
 		cursor.Close()
 	}
 	clear(r.cursors)
+	clear(r.own)
 }
 
 // step reads the feeds that changed. If none changed, it only checks which clusters are silent.
@@ -190,8 +227,15 @@ func (r *Reader) read(feeds []feed.ID) (changed []string, intent bool) {
 	check := false // whether an expiry was decided, or the feed of a cluster appeared or came back
 	for _, id := range feeds {
 		cursor := r.cursors[id]
+		if log, ok := r.begun(id); ok && !r.own[id] {
+			if cursor != nil {
+				cursor.Close()
+			}
+			cursor = log.Cursor(feed.Position{}) // its first batch replaces what the copy had
+			r.cursors[id], r.own[id], check = cursor, true, true
+		}
 		if cursor == nil {
-			log, ok := r.log(id)
+			log, ok := r.cfg.Feeds.Set().Get(id)
 			if !ok {
 				continue
 			}

@@ -240,6 +240,9 @@ func (c *chooser) other(f *choice, id ID, filter Filter, first int, held Positio
 		second = noPeer
 	}
 	o := c.offer(first, id, filter)
+	if o == nil { // another goroutine has removed the feed since rank chose this peer
+		return noPeer
+	}
 	silent := first == f.first && now-max(o.heard, f.opened) >= 2*c.patience
 	if second != noPeer {
 		switch kept := !silent && !o.delivered.Before(held); {

@@ -76,3 +76,22 @@ func TestSecondStreamIsOpenedWhileTheFirstIsBehindOrSilent(t *testing.T) {
 	step(4900*ms, "")
 	step(5000*ms, "open 1") // the first peer has sent nothing about the feed for two seconds
 }
+
+func TestFeedMayBeRemovedWhileItsPeersAreChosen(t *testing.T) {
+	c := newChooser(1, time.Second, func(ID) (Filter, bool) { return Filter{}, true }, 0)
+	at, looks, removing := Position{1, 1}, 0, false
+	c.ended = func(ID) Position {
+		if looks++; looks == 1 || !removing {
+			return Position{}
+		}
+		return at
+	}
+	c.connect(0)
+	c.announced(0, "a", &offer{position: at})
+	c.decide("a", Position{}, 0)
+	looks, removing = 0, true
+	c.decide("a", Position{}, 0)
+	if got := c.decide("a", Position{}, 0); len(got) != 1 || got[0].open {
+		t.Errorf("got %s, want the removed feed to be shut", steps(got))
+	}
+}

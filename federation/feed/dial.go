@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/process/peering"
 )
 
@@ -16,10 +17,26 @@ func ServerOptions() []grpc.ServerOption { return peering.ServerOptions() }
 // dial connects to a peer. The caller closes the connection when a stream over it breaks, because the connection
 // itself may be dead without a sign.
 func dial(p Peer, d Dialer) (*grpc.ClientConn, error) {
-	if p.Says == nil {
-		return peering.Dial(p.Address, p.TLS, d)
+	var options []grpc.DialOption
+	if p.Says != nil {
+		options = append(options, grpc.WithPerRPCCredentials(p.Says))
 	}
-	return peering.Dial(p.Address, p.TLS, d, grpc.WithPerRPCCredentials(p.Says))
+	if p.Service != "" {
+		options = append(options, grpc.WithStreamInterceptor(func(
+			ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, _ string, open grpc.Streamer, call ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			return open(ctx, desc, conn, "/"+p.Service+"/"+desc.StreamName, call...)
+		}))
+	}
+	return peering.Dial(p.Address, p.TLS, d, options...)
+}
+
+// RegisterAs registers a Service under another name than the usual one, so that one gRPC server can serve several sets. Callers
+// choose the set with Peer.Service.
+func (s *Service) RegisterAs(name string, r grpc.ServiceRegistrar) {
+	desc := feedpb.Feeds_ServiceDesc
+	desc.ServiceName = name
+	r.RegisterService(&desc, s)
 }
 
 // backOff computes the pauses between attempts to open a stream. They are short at first, and vary at random, so that

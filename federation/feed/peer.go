@@ -22,6 +22,8 @@ type Peer struct {
 	// Says adds metadata to every stream. The caller uses it to send information that isn't in its certificate. It
 	// may be nil.
 	Says credentials.PerRPCCredentials
+	// Service is the name under which the peer serves the feeds, if it has registered them with RegisterAs.
+	Service string
 }
 
 // Dialer opens connections. Nil means TCP.

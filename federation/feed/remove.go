@@ -28,6 +28,15 @@ var ErrRemoved = errors.New("feed was removed")
 // out of the set.
 func (s *Set) Remove(id ID) error { return s.remove(id, true) }
 
+// Forget frees what a set in memory keeps of a removed feed. Older copies of the feed are then accepted again, and its cursors
+// no longer continue with its next log. It is for sets whose feeds get new names all the time.
+func (s *Set) Forget(id ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.removed, id)
+	delete(s.readers, id)
+}
+
 // discard removes a copy without keeping its position. So whatever the writer sends next is accepted.
 func (s *Set) discard(id ID) error { return s.remove(id, false) }
 

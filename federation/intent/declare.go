@@ -113,6 +113,7 @@ func declareStore(o *v1alpha1.Store) switchover.DeclareStore {
 	d := switchover.DeclareStore{
 		Store: o.Name, Primary: o.Spec.Primary, HoldsPermit: o.Spec.HoldsPermit,
 		Synchronous: o.Spec.Replication == v1alpha1.ReplicationSynchronous,
+		Elects:      o.Spec.Driver() == v1alpha1.DriverQuorum,
 	}
 	for _, m := range o.Spec.Members {
 		d.Members = append(d.Members, m.Center)

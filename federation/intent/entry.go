@@ -48,6 +48,10 @@ func (e *entry) execute(command *intentpb.Command) Result {
 		return e.update(o.Update)
 	case *intentpb.Command_Delete:
 		return e.delete(o.Delete)
+	case *intentpb.Command_StepShift:
+		return e.stepShift(o.StepShift)
+	case *intentpb.Command_DecideShift:
+		return e.decideShift(o.DecideShift)
 	}
 	return e.transition(command)
 }

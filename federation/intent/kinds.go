@@ -77,6 +77,15 @@ var behaviours = []behaviour{
 		touched: func(a, b switchover.State) []string { return touched(a.Switchovers, b.Switchovers) },
 	},
 	{
+		kind: v1alpha1.KindTrafficShift,
+		status: func(_ *entry, o v1alpha1.Object) (v1alpha1.Object, any) {
+			c := *o.(*v1alpha1.TrafficShift)
+			c.Status.ObservedGeneration = c.Generation
+			return &c, c.Status
+		},
+		declare: (*entry).declareShift,
+	},
+	{
 		kind: v1alpha1.KindEstate,
 		status: func(_ *entry, o v1alpha1.Object) (v1alpha1.Object, any) {
 			c := *o.(*v1alpha1.Estate)

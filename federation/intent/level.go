@@ -39,6 +39,10 @@ func levelOf(command *intentpb.Command) uint32 {
 		return v1alpha1.ConditionsLevel
 	case *intentpb.Command_CreateInvitation, *intentpb.Command_NoteCertificate, *intentpb.Command_UseCertificate, *intentpb.Command_SetRevocation:
 		return identitiesLevel
+	case *intentpb.Command_StepShift, *intentpb.Command_DecideShift:
+		return v1alpha1.ShiftsLevel
+	case *intentpb.Command_SetMeasured:
+		return MeasuredLevel
 	case *intentpb.Command_RaiseLevel:
 		return o.RaiseLevel.GetLevel() // a server that doesn't know the new level stops here, before it meets later commands
 	}

@@ -36,6 +36,11 @@ func (o objects) Switchovers() iter.Seq[*v1alpha1.Switchover] {
 	return decoded[*v1alpha1.Switchover](o, v1alpha1.KindSwitchover)
 }
 
+// Registries serves v1alpha1.RegistriesOf.
+func (o objects) Registries() iter.Seq[*v1alpha1.Registry] {
+	return decoded[*v1alpha1.Registry](o, v1alpha1.KindRegistry)
+}
+
 // find returns an object in its Go type.
 func find[T v1alpha1.Object](o objects, kind, name string) (T, bool) {
 	var none T

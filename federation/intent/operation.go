@@ -65,6 +65,10 @@ func checkTransition(command *intentpb.Command) error {
 		return checkReconcile(o.Reconcile)
 	case *intentpb.Command_SetConditions:
 		return checkConditions(o.SetConditions)
+	case *intentpb.Command_SetMeasured:
+		return checkMeasurements(o.SetMeasured.GetMeasurements())
+	case *intentpb.Command_StepShift, *intentpb.Command_DecideShift:
+		return checkShiftCommand(command)
 	}
 	if o, ok := command.GetOperation().(*intentpb.Command_SetLiveness); ok {
 		return checkLiveness(o.SetLiveness)

@@ -103,6 +103,11 @@ func (f *FSM) restartFeed() {
 			return true
 		})
 	}
+	for s := range f.state.objects.TrafficShifts() {
+		if change := shiftChange(s.Name, s); change.Value != nil {
+			whole = append(whole, change)
+		}
+	}
 	o := f.state.ownership
 	for _, name := range touched(nil, o.Maps) {
 		whole = append(whole, ownershipChange(name, o.Maps[name]))

@@ -35,6 +35,7 @@ func (e *entry) records() []feed.Change {
 		changes = append(changes, change)
 	}
 	changes = append(changes, e.drains()...)
+	changes = append(changes, e.shiftChanges()...)
 	now := e.state.ownership
 	for _, name := range touched(e.before.Maps, now.Maps) {
 		changes = append(changes, ownershipChange(name, now.Maps[name]))

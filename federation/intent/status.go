@@ -160,18 +160,13 @@ func (e *entry) switchoverStatus(o *v1alpha1.Switchover, s *switchover.Switchove
 	status.Phase, status.PlanHash, status.ApprovedBy = v1alpha1.SwitchoverPhase(s.Phase.String()), s.Hash, s.Approver
 	status.FreezeEpoch, status.CommitEpoch = decimal(s.Freeze), decimal(s.Commit)
 	status.WaitedOut, status.Message = s.WaitedOut, s.Message
-	for _, m := range s.Plan.Moves {
-		status.Plan = append(status.Plan, v1alpha1.PlannedMove{
-			Unitization: m.Unitization, ShardRange: shardRange(m.From, m.To),
-			Unit: m.Unit, Cells: append([]string{}, m.Cells...), ToUnit: m.ToUnit, ToCells: append([]string{}, m.ToCells...),
-		})
-	}
+	status.Plan = plannedMoves(s.Plan)
 	for _, m := range s.Plan.Stores {
 		status.StorePlan = append(status.StorePlan, v1alpha1.PlannedStore{
 			Store: m.Store, Primary: m.Primary, ToPrimary: m.Target,
 		})
 	}
-	status.EstimatedDataLoss = o.Status.EstimatedDataLoss
+	status.Measured, status.EstimatedDataLoss = o.Status.Measured, o.Status.EstimatedDataLoss
 	if loss := e.dataLoss(s); loss != "" {
 		status.EstimatedDataLoss = loss
 	}
@@ -180,6 +175,16 @@ func (e *entry) switchoverStatus(o *v1alpha1.Switchover, s *switchover.Switchove
 		status.History = append(status.History, v1alpha1.PhaseTime{Phase: phase, Time: metav1.NewMicroTime(e.at)})
 	}
 	return status
+}
+
+func plannedMoves(plan switchover.Plan) (all []v1alpha1.PlannedMove) {
+	for _, m := range plan.Moves {
+		all = append(all, v1alpha1.PlannedMove{
+			Unitization: m.Unitization, ShardRange: shardRange(m.From, m.To),
+			Unit: m.Unit, Cells: append([]string{}, m.Cells...), ToUnit: m.ToUnit, ToCells: append([]string{}, m.ToCells...),
+		})
+	}
+	return all
 }
 
 // passed returns the phases that a switchover went through in one entry, including the present one. Without stores to

@@ -64,6 +64,8 @@ func (e *entry) decide(command *intentpb.Command) field.ErrorList {
 		return e.reconcile(o.Reconcile)
 	case *intentpb.Command_SetConditions:
 		return e.setConditions(o.SetConditions)
+	case *intentpb.Command_SetMeasured:
+		return e.setMeasured(o.SetMeasured.GetMeasurements())
 	}
 	switch o := command.GetOperation().(type) {
 	case *intentpb.Command_SetLiveness:

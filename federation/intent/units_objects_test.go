@@ -102,3 +102,16 @@ func withUnits(t *testing.T, config Config) *estate {
 	}
 	return e
 }
+
+// Released servers refuse a snapshot with an unknown field, so only a driver that needs level 4 may set Elects.
+func TestOnlyAStoreWithTheDriverQuorumElects(t *testing.T) {
+	database := &v1alpha1.DatabaseDriver{}
+	for _, member := range []v1alpha1.StoreMember{
+		{Webhook: &v1alpha1.WebhookDriver{}}, {Postgres: database}, {MySQL: database}, {Patroni: database}, {Quorum: database},
+	} {
+		o := &v1alpha1.Store{Spec: v1alpha1.StoreSpec{Members: []v1alpha1.StoreMember{member}}}
+		if got, want := declareStore(o).Elects, member.Quorum != nil; got != want {
+			t.Errorf("driver %s: Elects is %t, want %t", o.Spec.Driver(), got, want)
+		}
+	}
+}

@@ -55,6 +55,8 @@ func (a *author) transition(operation any) *intentpb.Command {
 		c.Operation = &intentpb.Command_SetLiveness{SetLiveness: o}
 	case *intentpb.SetConditions:
 		c.Operation = &intentpb.Command_SetConditions{SetConditions: o}
+	case *intentpb.SetMeasured:
+		c.Operation = &intentpb.Command_SetMeasured{SetMeasured: o}
 	case *intentpb.CreateInvitation:
 		c.Operation = &intentpb.Command_CreateInvitation{CreateInvitation: o}
 	case *intentpb.NoteCertificate:

@@ -90,6 +90,12 @@ func Check(kind, key string, value []byte) error {
 		_, err = DecodeSourceReport(key, value)
 	case KindStoreReport:
 		_, err = DecodeStoreReport(key, value)
+	case KindStoreFindings:
+		_, err = DecodeStoreFindings(key, value)
+	case KindShiftReport:
+		_, err = DecodeShiftReport(key, value)
+	case KindRegistryReport:
+		_, err = DecodeRegistryReport(key, value)
 	case KindAgent:
 		_, err = DecodeAgent(key, value)
 	default:

@@ -30,7 +30,7 @@ func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 		return trim(kind, value, trimService)
 	case KindEndpointSlice:
 		return trim(kind, value, trimEndpointSlice)
-	case KindAgent, KindRoute:
+	case KindAgent, KindRoute, KindShiftReport, KindRegistryReport, KindStoreFindings:
 		return nil, nil
 	case KindSourceReport:
 		return trim(kind, value, func(r *modelpb.SourceReport) bool { r.State = 0; return true })

@@ -21,7 +21,7 @@ type Adjust struct {
 	ShortPermits bool
 	// Clock returns the time of day.
 	Clock func() time.Time
-	// Planted breaks rules about how the leader manages the other servers.
+	// Planted breaks rules about how the leader manages the other servers, and about signing.
 	Planted PlantedFaults
 }
 

@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/federation/identity/identitypb"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/level"
+	"pentad.dev/pentad/unitization/keeper/keeperpb"
 )
 
 // clusterHeader carries the id of the cluster that the calling server belongs to. A copy of an estate, or one restored beside
@@ -60,13 +61,14 @@ func (c clusterCredentials) GetRequestMetadata(context.Context, ...string) (map[
 // RequireTransportSecurity implements credentials.PerRPCCredentials. The cluster's id is not secret.
 func (clusterCredentials) RequireTransportSecurity() bool { return false }
 
-// certificateCalls are the unary calls that don't come from servers, with the roles that may make them.
-var certificateCalls = map[string][]identity.Role{
+// signingCalls are the unary calls that don't come from servers, with the roles that may make them.
+var signingCalls = map[string][]identity.Role{
 	identitypb.Renewal_Renew_FullMethodName: {identity.RoleAgent, identity.RoleRelay},
 	identitypb.Pods_Sign_FullMethodName:     {identity.RoleAgent},
+	keeperpb.Tasks_Sign_FullMethodName:      {identity.RoleAgent},
 }
 
-// interceptUnary authorizes unary calls. They come from other servers, except those for certificates.
+// interceptUnary authorizes unary calls. They come from other servers, except those for certificates and signed tasks.
 func (s *admission) interceptUnary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler,
 ) (any, error) {
@@ -74,7 +76,7 @@ func (s *admission) interceptUnary(
 	if err != nil {
 		return nil, status.Error(codes.Unauthenticated, err.Error())
 	}
-	if roles := certificateCalls[info.FullMethod]; roles != nil {
+	if roles := signingCalls[info.FullMethod]; roles != nil {
 		if !slices.Contains(roles, caller.Role) {
 			return nil, status.Errorf(codes.PermissionDenied, "%s may not call %s: it must have one of the roles %v", caller, info.FullMethod, roles)
 		}

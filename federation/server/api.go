@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pentad.dev/pentad/federation/apiserver"
+	"pentad.dev/pentad/federation/apiserver/registry"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/process"
@@ -42,6 +43,7 @@ func (s *Server) openAPI(b *backend) (err error) {
 		Events:       s.events.Store,
 		Services:     s.exportedServices,
 		DataPlanes:   s.config.DataPlanes,
+		Precheck:     registry.Precheck{Red: s.redChecks, Ignored: s.recordIgnoredChecks},
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
 		Pages: (&operators{s.Core}).pages(), Streams: []string{backupPath},
 		Audit: s.audit, Version: process.Version(), Logger: s.log,

@@ -26,7 +26,10 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/shifts"
+	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/keeper/keeperpb"
 	"pentad.dev/pentad/unitization/permit/stream"
 )
 
@@ -44,7 +47,7 @@ type Environment struct {
 	Metrics process.Metrics
 	// Join accepts agents and relays that have no certificate yet. If nil, none can join through this server.
 	Join net.Listener
-	// Audit receives one line of JSON for each certificate request. If nil, none is written.
+	// Audit receives one line of JSON for each request for a certificate or a signed task. If nil, none is written.
 	Audit io.Writer
 	// Fatal ends the process after its disk failed.
 	Fatal func(error)
@@ -65,14 +68,17 @@ type Core struct {
 	withdrawal *withdrawal
 	rivals     *rivals.Referee
 	ports      *portConflicts
+	loads      *loads
 	grpc       *grpc.Server
 
 	uptime     *uptime
 	surveys    surveys
+	findings   stores.Watcher
 	allowances allowances
 	joining    *joining
 	permits    *stream.Root
 	controller *controller.Controller
+	shifts     *shifts.Runner
 }
 
 // base holds what every part of a server uses.
@@ -121,8 +127,11 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 	if err = s.openFeeds(env.Metrics); err != nil {
 		return nil, err
 	}
+	if s.loads, err = newLoads(s.membership); err != nil {
+		return nil, err
+	}
 	s.serveGRPC()
-	return s, errors.Join(s.servePermits(env.Metrics), s.openController())
+	return s, errors.Join(s.servePermits(env.Metrics), s.openController(), s.openShifts())
 }
 
 // machine adapts intent.FSM to consensus, since neither package may import the other.
@@ -170,12 +179,14 @@ func (s *Core) serveGRPC() {
 		grpc.ChainUnaryInterceptor(s.interceptUnary), grpc.ChainStreamInterceptor(s.interceptStream))
 	s.grpc = grpc.NewServer(options...)
 	feedpb.RegisterFeedsServer(s.grpc, s.service)
+	s.loads.register(s.grpc)
 	intentpb.RegisterIntentServer(s.grpc, forwarded{server: s})
 	eventspb.RegisterEventsServer(s.grpc, s.events)
 	intentpb.RegisterMembershipServer(s.grpc, membershipService{membership: s.membership})
 	signs, audit := &issuer{base: s.base, authority: s.config.intermediate}, &identityAudit{log: s.log, out: s.env.Audit}
 	identitypb.RegisterRenewalServer(s.grpc, &renewing{issuer: signs, audit: audit})
 	identitypb.RegisterPodsServer(s.grpc, &podSigning{issuer: signs, audit: audit, limit: rate.NewLimiter(podsPerSecond, podsAtOnce)})
+	keeperpb.RegisterTasksServer(s.grpc, &taskSigning{base: s.base, audit: audit, limits: map[string]*rate.Limiter{}})
 	s.joining = &joining{issuer: signs, audit: audit, limit: rate.NewLimiter(joinsPerSecond, joinsAtOnce)}
 }
 
@@ -230,9 +241,11 @@ func (s *Core) Run(ctx context.Context) error {
 	group.Go(func() error { return s.withdrawal.run(ctx) })
 	group.Go(func() error { return s.rivals.Run(ctx, s.service) })
 	group.Go(func() error { return s.ports.run(ctx) })
+	group.Go(func() error { return s.watchFindings(ctx) })
 	group.Go(func() error { return s.permits.Run(ctx) })
 	group.Go(func() error { return s.uptime.run(ctx) })
 	group.Go(func() error { return s.lead(ctx) })
+	group.Go(func() error { return s.shifts.Run(ctx) })
 	group.Go(func() error { return s.use.run(ctx) })
 	group.Go(func() error { return revocation.Follow(ctx, s.feeds, s.env.Identity.Register(), s.log) })
 	if s.env.Join != nil {

@@ -17,7 +17,7 @@ import (
 // may have written in between.
 
 // create creates an object and returns it.
-func create[T v1alpha1.Object, L runtime.Object](t *testing.T, r client.Resource[T, L], object T) T {
+func create[T v1alpha1.Object, L runtime.Object](t testing.TB, r client.Resource[T, L], object T) T {
 	t.Helper()
 	made, err := r.Create(t.Context(), object, createOptions)
 	for unknown := false; errors.Is(err, client.ErrOutcomeUnknown) || unknown && apierrors.IsAlreadyExists(err); {
@@ -43,7 +43,7 @@ func drop[T v1alpha1.Object, L runtime.Object](t *testing.T, r client.Resource[T
 }
 
 // change updates the current version of an object.
-func change[T v1alpha1.Object, L runtime.Object](t *testing.T, r client.Resource[T, L], name string, edit func(T)) T {
+func change[T v1alpha1.Object, L runtime.Object](t testing.TB, r client.Resource[T, L], name string, edit func(T)) T {
 	t.Helper()
 	for {
 		object, err := r.Get(t.Context(), name, metav1.GetOptions{})

@@ -27,7 +27,7 @@ var environment sync.RWMutex
 
 // estate is a set of servers in this process, with real sockets, certificates, logs and disks.
 type estate struct {
-	t         *testing.T
+	t         testing.TB
 	log       *slog.Logger
 	authority *ca.Authority
 	raft      *ca.Authority
@@ -40,7 +40,7 @@ type estate struct {
 	election *metav1.Duration
 }
 
-func newEstate(t *testing.T, n int) *estate {
+func newEstate(t testing.TB, n int) *estate {
 	t.Helper()
 	e := layEstate(t, n)
 	for i := range e.configs {
@@ -50,7 +50,7 @@ func newEstate(t *testing.T, n int) *estate {
 }
 
 // layEstate is newEstate without starting the servers.
-func layEstate(t *testing.T, n int) *estate {
+func layEstate(t testing.TB, n int) *estate {
 	t.Helper()
 	e := &estate{t: t, log: newJournal(t), election: electionTimeout()}
 	var err error
@@ -185,7 +185,7 @@ func (e *estate) api(i int, timeout time.Duration) *client.Client {
 	return c
 }
 
-func issue(t *testing.T, authority *ca.Authority, id identity.ID, organizations ...string) identity.Files {
+func issue(t testing.TB, authority *ca.Authority, id identity.ID, organizations ...string) identity.Files {
 	t.Helper()
 	dir := t.TempDir()
 	files := identity.Files{Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt")}
@@ -205,7 +205,7 @@ type journal struct {
 // journalLines is the number of lines that a journal keeps.
 const journalLines = 300
 
-func newJournal(t *testing.T) *slog.Logger {
+func newJournal(t testing.TB) *slog.Logger {
 	j := &journal{}
 	t.Cleanup(func() {
 		if t.Failed() {

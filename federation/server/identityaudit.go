@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// identityAudit records the certificate requests of agents and relays in the audit log, in the same format as the API's
-// requests (audit.k8s.io/v1), so that the same tools can read both. It records neither tokens nor keys.
+// identityAudit records the requests of agents and relays for certificates and signed tasks in the audit log. It uses the same format as
+// the API's requests (audit.k8s.io/v1), so that the same tools can read both. It records neither join tokens nor keys.
 type identityAudit struct {
 	log *slog.Logger
 	mu  sync.Mutex
@@ -42,7 +42,7 @@ type auditLine struct {
 	SourceIPs  []string   `json:"sourceIPs,omitempty"`
 	Status     auditState `json:"responseStatus"`
 	Received   time.Time  `json:"requestReceivedTimestamp"`
-	// Annotations has the ServiceAccount of a pod.
+	// Annotations has the ServiceAccount of a pod, or the order in a task.
 	Annotations map[string]string `json:"annotations,omitempty"`
 }
 
@@ -55,13 +55,21 @@ type auditState struct {
 	Message string `json:"message,omitempty"`
 }
 
-// write adds an event to the audit log, if there is one, and to the process's log.
-func (a *identityAudit) write(e identityEvent) {
+// newAuditLine describes a request. err is the reason for its refusal, or nil.
+func newAuditLine(verb, uri, caller string, err error) auditLine {
 	line := auditLine{
 		Kind: "Event", APIVersion: "audit.k8s.io/v1", Level: "Metadata", AuditID: uuid.NewString(), Stage: "ResponseComplete",
-		RequestURI: "/pentad/identities/" + e.Identity, Verb: e.Verb, User: auditUser{e.Caller}, Status: auditState{Status: "Success"},
-		Received: time.Now().UTC(),
+		RequestURI: uri, Verb: verb, User: auditUser{caller}, Status: auditState{Status: "Success"}, Received: time.Now().UTC(),
 	}
+	if err != nil {
+		line.Status = auditState{Status: "Failure", Message: err.Error()}
+	}
+	return line
+}
+
+// write adds an event to the audit log, if there is one, and to the process's log.
+func (a *identityAudit) write(e identityEvent) {
+	line := newAuditLine(e.Verb, "/pentad/identities/"+e.Identity, e.Caller, e.Err)
 	log := a.log
 	if e.ServiceAccount != "" {
 		line.Annotations = map[string]string{"pentad.dev/service-account": e.ServiceAccount}
@@ -71,11 +79,15 @@ func (a *identityAudit) write(e identityEvent) {
 		line.SourceIPs = []string{e.From}
 	}
 	if e.Err != nil {
-		line.Status = auditState{Status: "Failure", Message: e.Err.Error()}
 		log.Warn("no certificate was signed", "request", e.Verb, "identity", e.Identity, "by", e.Caller, "error", e.Err)
 	} else {
 		log.Info("a certificate was signed", "request", e.Verb, "identity", e.Identity, "by", e.Caller)
 	}
+	a.writeLine(line)
+}
+
+// writeLine adds a line to the audit log, if there is one.
+func (a *identityAudit) writeLine(line auditLine) {
 	if a.out == nil {
 		return
 	}

@@ -66,6 +66,8 @@ type PlantedFaults struct {
 	AtOnce planted.Fault
 	// Ungated allows commands in the log that some servers don't know.
 	Ungated planted.Fault
+	// OpensWithoutRead signs a task that opens a member without a linearizable read.
+	OpensWithoutRead planted.Fault
 }
 
 // next returns the next change that brings Raft's configuration closer to what is wanted, or false if there is none.

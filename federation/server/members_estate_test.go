@@ -19,7 +19,7 @@ import (
 )
 
 // comes waits until a check returns no error.
-func comes(t *testing.T, what string, is func() error) {
+func comes(t testing.TB, what string, is func() error) {
 	t.Helper()
 	var err error
 	for deadline := time.Now().Add(patient); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {

@@ -47,11 +47,17 @@ var (
 	gaugeRefused    = number("server_cluster_refused", "What a cluster publishes although spec.allow lacks it: services or endpoints.", "cluster", "what")
 	gaugeReachable  = number("server_policies_unreachable", "Service policies that lead to no healthy endpoint, by reason.", "reason")
 	gaugeDrained    = number("server_centers_drained", "Centers that are drained.")
+	gaugeShifts     = number("server_shifts", "1 for the phase of each traffic shift that is approved and has not ended.", "shift", "phase")
 	gaugeHeldBack   = number("server_withdrawals_held", "1 while withdrawals of expired clusters are held back.")
 	gaugeDiffer     = number("server_replicas_differ", "1 while servers hold different data at one revision; only at the leader.")
 	gaugeReconciles = number("server_reconciling", "What a restored estate still waits for, in items; 0 when it is done.")
 	gaugeBackup     = number("server_backup_timestamp_seconds", "When this process last sent a whole backup, unix time; 0: never.")
 	gaugeExpiry     = number("server_certificate_expiry_timestamp_seconds", "When a certificate ends, unix time.", "certificate")
+
+	gaugeStoreChecks = number("server_store_checks", "Checks of a store with keepers, by light.", "store", "light")
+	gaugeStoreLag    = number("server_store_lag_seconds", "The age of the oldest write that a standby lacks; only while it is up.", "store", "member")
+	gaugeStorePause  = number("server_store_without_writes_seconds", "How long a store took no writes in its last switchover, by its own log.", "store")
+	gaugeStoreLost   = number("server_store_lost_transactions", "Transactions that only the old primary had in a store's last switchover.", "store")
 )
 
 // Describe implements prometheus.Collector.
@@ -59,7 +65,8 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		gaugeHasLeader, gaugeLeaderless, gaugeEnrolled, gaugeDiskFull, gaugeVotersAll, gaugeVotersHere, gaugeBehind, gaugeFeedsAll,
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
-		gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
+		gaugeShifts, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
+		gaugeStoreChecks, gaugeStoreLag, gaugeStorePause, gaugeStoreLost,
 	} {
 		out <- d
 	}
@@ -120,6 +127,23 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for reason, count := range unreachable {
 		gauge(gaugeReachable, float64(count), reason)
+	}
+	for _, shift := range s.Shifts {
+		gauge(gaugeShifts, 1, shift.Name, string(shift.Phase))
+	}
+	for _, store := range s.Stores {
+		gauge(gaugeStoreChecks, float64(len(store.Red)), store.Name, "red")
+		gauge(gaugeStoreChecks, float64(store.Yellow), store.Name, "yellow")
+		gauge(gaugeStoreChecks, float64(store.Green), store.Name, "green")
+		for member, lag := range store.Lags {
+			gauge(gaugeStoreLag, lag.Seconds(), store.Name, member)
+		}
+		if store.WithoutWrites != nil {
+			gauge(gaugeStorePause, store.WithoutWrites.Seconds(), store.Name)
+		}
+		if store.Lost != nil {
+			gauge(gaugeStoreLost, float64(*store.Lost), store.Name)
+		}
 	}
 	gauge(gaugeHeldBack, bit(s.Held != nil))
 	gauge(gaugeDiffer, bit(s.Differ != ""))

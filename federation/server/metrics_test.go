@@ -16,7 +16,7 @@ import (
 
 // One server leads and hears two of three voters; another one waits for servers to enrol with.
 func TestTheMetricsMatchTheStatus(t *testing.T) {
-	age := 7.0
+	age, pause, lost := 7.0, 2*time.Second, uint64(3)
 	at := time.Unix(2_000_000_000, 0)
 	n := &statusMetrics{
 		leaderless: func() time.Duration { return 0 }, backedUp: &atomic.Int64{},
@@ -37,7 +37,11 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 			},
 			Undeclared: []string{"vm-b", "vm-c"}, Drains: []DrainStatus{{Center: "hz-a"}},
 			Unreachable: []survey.Unreachable{{Policy: "orders", Reason: v1alpha1.ReasonNoHealthyEndpoint}},
-			Held:        &Held{}, Reconciling: []string{"a store", "a unit"},
+			Stores: []StoreStatus{{
+				Name: "db", Red: []string{"disk"}, Yellow: 2, Lags: map[string]time.Duration{"sh-a": time.Second / 2},
+				WithoutWrites: &pause, Lost: &lost,
+			}},
+			Held: &Held{}, Reconciling: []string{"a store", "a unit"},
 		}
 	}
 	expect(t, n, map[string]float64{
@@ -48,6 +52,8 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 		"pentad_server_cluster_refused vm-a services": 0, "pentad_server_cluster_refused vm-a endpoints": 7,
 		"pentad_server_cluster_failures vm-a": 1, "pentad_server_clusters_undeclared": 2, "pentad_server_centers_drained": 1,
 		"pentad_server_policies_unreachable NoHealthyEndpoint": 1, "pentad_server_policies_unreachable NotExported": 0,
+		"pentad_server_store_checks red db": 1, "pentad_server_store_checks yellow db": 2, "pentad_server_store_lag_seconds sh-a db": 0.5,
+		"pentad_server_store_without_writes_seconds db": 2, "pentad_server_store_lost_transactions db": 3,
 		"pentad_server_reconciling": 2, "pentad_server_backup_timestamp_seconds": 99,
 		"pentad_server_certificate_expiry_timestamp_seconds certificates": 2_000_000_000,
 	})

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/controller"
 	"pentad.dev/pentad/federation/intent/intentpb"
@@ -36,6 +38,9 @@ type Explanation struct {
 	Details []string `json:"details,omitempty"`
 	// Steps has the steps of a switchover that has not begun, as they would go now.
 	Steps []Step `json:"steps,omitempty"`
+	// Precheck has the checks of the plan's stores that have keepers, until the switchover begins. From then on, Moves has their measurements.
+	Precheck []answers.StorePrecheck `json:"precheck,omitempty"`
+	Moves    []answers.StoreMove     `json:"moves,omitempty"`
 }
 
 // operators serves the API's pages for operators, beside the API's objects.
@@ -121,7 +126,8 @@ func (f forwarded) TransferLeadership(
 // explain reports what a switchover waits for, from this server's replica and the reports that it receives.
 func (s *operators) explain(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	state := s.machine.View().Ownership()
+	view := s.machine.View()
+	state, declared := view.Ownership(), view.Lookup()
 	o := state.Switchovers[name]
 	if o == nil {
 		http.Error(w, fmt.Sprintf("switchover %q doesn't exist, as far as this server knows", name), http.StatusNotFound)
@@ -134,12 +140,13 @@ func (s *operators) explain(w http.ResponseWriter, r *http.Request) {
 	}
 	if o.Phase == switchover.PhasePlanned {
 		e.Steps = s.rehearse(state, o, heard)
-		if isDryRun(s.machine.View().Lookup(), name) {
+		if isDryRun(declared, name) {
 			e.Waiting = "It is a dry run: it moves nothing and cannot be approved. To move, create a Switchover without spec.dryRun."
 		}
 	}
 	e.Details = append(e.Details, relayDetails(state, o, heard)...)
-	e.Details = append(e.Details, s.storeDetails(state, o)...)
+	e.Details = append(e.Details, s.storeDetails(declared, state, o)...)
+	s.explainKeepers(&e, declared, state, o)
 	answer(w, e)
 }
 
@@ -166,11 +173,14 @@ func relayDetails(
 	return details
 }
 
-// storeDetails describes the members of a switchover's stores that have not completed their orders, from their agents' reports.
-func (s *operators) storeDetails(state switchover.State, o *switchover.Switchover) (details []string) {
+// storeDetails describes the members with webhooks that have not completed their orders, from their agents' reports.
+func (s *operators) storeDetails(declared v1alpha1.Lookup, state switchover.State, o *switchover.Switchover) (details []string) {
 	for _, move := range o.Plan.Stores {
 		store := state.Stores[move.Store]
 		if store == nil || store.Order == nil || store.Order.UID != o.UID {
+			continue
+		}
+		if object, ok := declared.Store(move.Store); ok && object.Spec.HasKeepers() {
 			continue
 		}
 		members := store.Members

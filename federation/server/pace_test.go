@@ -79,7 +79,7 @@ type hindrance struct {
 type look struct{ from, to time.Time }
 
 // hinders measures the machine until the test ends.
-func hinders(t *testing.T) *hindrance {
+func hinders(t testing.TB) *hindrance {
 	t.Helper()
 	file, err := os.Create(filepath.Join(t.TempDir(), "probe"))
 	check(t, err)

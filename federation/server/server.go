@@ -75,7 +75,7 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	s.admin = process.Admin{
 		Listener: s.listeners["admin"], Metrics: env.Metrics, Ready: s.ready, Status: func() any { return s.status() }, Log: s.log,
 	}
-	if err = env.Metrics.Register(s.statusMetrics()); err != nil {
+	if err = errors.Join(env.Metrics.Register(s.statusMetrics()), env.Metrics.Register(loadMetrics{s.loads.Reader})); err != nil {
 		return nil, err
 	}
 	return s, s.openAPI(s.backend)
@@ -126,6 +126,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.admin.Run(ctx) })
 	group.Go(func() error { return s.cut.Run(ctx, s.log) })
 	group.Go(func() error { return s.Core.Run(ctx) })
+	group.Go(func() error { return s.loads.run(ctx) })
 	group.Go(func() error { return s.api.Run(ctx) })
 	err := group.Wait()
 	if errors.Is(err, ErrRemoved) {

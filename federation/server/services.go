@@ -32,6 +32,11 @@ func (s *operators) servicePages(mux *http.ServeMux) {
 	pages := &servicePages{Core: s.Core, turn: make(chan struct{}, 1)}
 	mux.HandleFunc("GET /v1/services", pages.inTurn(pages.list))
 	mux.HandleFunc("GET /v1/services/{name}", pages.inTurn(pages.show))
+	mux.HandleFunc("GET /v1/shifts/{name}", pages.inTurn(pages.shift))
+	mux.HandleFunc("GET /v1/registries", pages.inTurn(pages.registries))
+	mux.HandleFunc("GET /v1/registries/{name}", pages.inTurn(pages.registry))
+	mux.HandleFunc("GET /v1/stores", pages.inTurn(pages.stores))
+	mux.HandleFunc("GET /v1/stores/{name}", pages.inTurn(pages.store))
 }
 
 // inTurn refuses requests while the server belongs to no cluster, so that clients use another server. The others wait for their turn.
@@ -154,7 +159,7 @@ func (s *servicePages) show(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound, s.notFound(declared, name))
 		return
 	}
-	found.About = s.about(declared)
+	found.About, found.Load = s.about(declared), whereis.Load(s.loads.Service(name))
 	answer(w, found)
 }
 

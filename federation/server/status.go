@@ -53,6 +53,10 @@ type Status struct {
 	Unreachable []survey.Unreachable `json:"unreachable,omitempty"`
 	// Drains lists the drained centers, with what is left there.
 	Drains []DrainStatus `json:"drains,omitempty"`
+	// Shifts lists the traffic shifts that are approved and have not ended.
+	Shifts []ShiftStatus `json:"shifts,omitempty"`
+	// Stores sums up the Stores that have keepers.
+	Stores []StoreStatus `json:"stores,omitempty"`
 	// Peers are the connections to the other servers.
 	Peers []feed.PeerStatus `json:"peers"`
 }
@@ -68,14 +72,14 @@ func (s *Core) status() Status {
 	}
 	seen := s.surveyed()
 	return Status{
-		Undeclared: s.undeclared(), Unreachable: seen.unreachable, Drains: seen.drains,
+		Undeclared: s.undeclared(), Unreachable: seen.unreachable, Drains: seen.drains, Shifts: s.shiftStatuses(),
 		BelowLevel: s.belowLevel(), Paused: paused, Differ: s.replicasDiffer(),
 		Waits: waits, Cluster: s.node.Folder().Cluster, Level: s.machine.Level(), Knows: s.machine.Knows(), Members: s.seen(),
 		Name: s.config.Name, Place: s.config.Place, Version: process.Version(), Raft: s.node.Status(),
 		Held:        s.held(),
 		Reconciling: s.machine.View().Ownership().Reconciling(), Revision: s.machine.Revision(),
 		Feeds: s.feeds.Report(), Peers: s.follower.Status(),
-		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(),
+		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(), Stores: s.storeStatuses(),
 	}
 }
 

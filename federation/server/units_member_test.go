@@ -34,7 +34,7 @@ type opening struct {
 	from, until time.Time
 }
 
-func newMember(t *testing.T, address, store, name string, primary bool) *member {
+func newMember(t testing.TB, address, store, name string, primary bool) *member {
 	t.Helper()
 	m := &member{store: store, name: name, gates: map[fence.Action]chan struct{}{}, calls: map[fence.Action]int{}}
 	if primary {

@@ -20,7 +20,7 @@ func Read(feeds *feed.Set, silent, wanted func(name string) bool) *catalog.Catal
 		}
 		records, at := log.Picture()
 		if ofCluster {
-			records = slices.DeleteFunc(slices.Clone(records), func(r *feed.Record) bool { return !wanted(serviceOf(r)) })
+			records = slices.DeleteFunc(slices.Clone(records), func(r *feed.Record) bool { return unwanted(r, wanted) })
 		}
 		c.Apply(id, feed.Batch{Reset: true, To: at, Records: records})
 		if silent(cluster) {
@@ -46,11 +46,14 @@ func Exported(feeds *feed.Set, cluster string, to map[string]bool) {
 	}
 }
 
-// serviceOf is the service that a record of a cluster's feed is about.
-func serviceOf(r *feed.Record) string {
-	if r.Kind == model.KindEndpointSlice {
+// unwanted reports whether a record of a cluster's feed concerns no wanted service. The report that a source is lost concerns all.
+func unwanted(r *feed.Record, wanted func(service string) bool) bool {
+	switch r.Kind {
+	case model.KindSourceReport:
+		return false
+	case model.KindEndpointSlice:
 		service, _, _ := model.SplitSliceKey(r.Key)
-		return service
+		return !wanted(service)
 	}
-	return r.Key
+	return !wanted(r.Key)
 }

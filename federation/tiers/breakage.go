@@ -20,6 +20,14 @@ const (
 	BreakSpill
 	// BreakFailover ignores the policy's order.
 	BreakFailover
+	// BreakCutoverByCount applies the percent of a cutover to each endpoint, so that the larger side gets more than its share.
+	BreakCutoverByCount
+	// BreakCutoverCenters applies a cutover to a whole tier, which moves calls between centers.
+	BreakCutoverCenters
+	// BreakCutoverSpills lets the unhealthy endpoints of one side send calls out of the center.
+	BreakCutoverSpills
+	// BreakCutoverStandby omits the side that gets no calls.
+	BreakCutoverStandby
 	// BreakNext is the first unused value, for the rules of packages that render tiers.
 	BreakNext
 )

@@ -37,14 +37,14 @@ func weigh(reach func(Choice) Reach, split []v1alpha1.Subset, centers map[string
 			}
 		}
 	}
-	const scale = 1000 // keeps the rounding of a center's part small
+	const scale = 10_000 // a TrafficShift has weights in 0.01 %
 	for i, subset := range split {
-		usable, sum := slices.DeleteFunc(choices[i], func(c Choice) bool { return reach(c) > best }), int32(0)
+		usable, sum := slices.DeleteFunc(choices[i], func(c Choice) bool { return reach(c) > best }), int64(0)
 		for _, c := range usable {
-			sum += centers[c.Center]
+			sum += int64(centers[c.Center])
 		}
 		for _, c := range usable {
-			parts = append(parts, Part{c, uint32(max(1, scale*subset.Share()*centers[c.Center]/sum))})
+			parts = append(parts, Part{c, uint32(max(1, scale*int64(subset.Share())*int64(centers[c.Center])/sum))})
 		}
 	}
 	return parts

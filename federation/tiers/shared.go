@@ -9,7 +9,7 @@ import (
 
 // readySomewhere returns the addresses that are ready in one cluster and not in another. They count as ready for all
 // callers. Otherwise callers that prefer the first cluster would use them, and callers that prefer the other would not.
-// Within a cluster, the state with less traffic counts. The states in a silent cluster don't count.
+// Within a cluster, the state with less traffic counts. The states in a silent cluster or a lost registry don't count.
 func readySomewhere(s *catalog.Service, port string) map[netip.AddrPort]bool {
 	doubted := map[netip.AddrPort]bool{}
 	for i := range s.Clusters {
@@ -32,7 +32,7 @@ func readySomewhere(s *catalog.Service, port string) map[netip.AddrPort]bool {
 		}
 		here := map[netip.AddrPort]modelpb.EndpointState{}
 		for e := range s.Clusters[i].Endpoints(port) {
-			if at := netip.AddrPortFrom(e.Address, e.Port); doubted[at] {
+			if at := netip.AddrPortFrom(e.Address, e.Port); doubted[at] && !e.Lost {
 				here[at] = lessTraffic(here[at], e.State)
 			}
 		}

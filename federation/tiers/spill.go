@@ -57,6 +57,7 @@ type Share struct {
 //   - If no endpoint in reach is ready, the unhealthy ones are used, in the same order and without spilling. If every
 //     health check fails, the checks are more often wrong than the endpoints. And if the checks are right, nothing is
 //     lost.
+//   - A cutover then changes the capacities of the endpoints within each center. A side that gets no calls becomes the next priority.
 func (f From) Arrange(tiers []*Tier) ([][]Share, modelpb.EndpointState) {
 	var live, last []*Tier // last are drained and silent ones, in the order of tiers
 	var ready, all []float64
@@ -67,7 +68,7 @@ func (f From) Arrange(tiers []*Tier) ([][]Share, modelpb.EndpointState) {
 		}
 		live = append(live, g)
 		ready = append(ready, g.sum(func(m *Cluster) float64 { return m.ready }))
-		all = append(all, g.sum(func(m *Cluster) float64 { return m.all }))
+		all = append(all, g.size(f.Broken))
 	}
 	var first []Share
 	var out [][]Share
@@ -89,14 +90,14 @@ func (f From) Arrange(tiers []*Tier) ([][]Share, modelpb.EndpointState) {
 		}
 	}
 	if len(out) > 0 {
-		return out, modelpb.EndpointState_ENDPOINT_STATE_READY
+		return f.cutOver(out, modelpb.EndpointState_ENDPOINT_STATE_READY), modelpb.EndpointState_ENDPOINT_STATE_READY
 	}
 	for _, g := range tiers {
 		if g.sum(func(m *Cluster) float64 { return m.unhealthy }) > 0 && !f.Broken.has(BreakPanic) {
 			out = append(out, []Share{{g, 1}})
 		}
 	}
-	return out, modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY
+	return f.cutOver(out, modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY), modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY
 }
 
 // Usable returns how much traffic the endpoints with a state can carry. An endpoint with the mean weight of its cluster

@@ -50,7 +50,7 @@ func (f From) holds(tier v1alpha1.FailoverTier, center, region string) bool {
 // Tier holds the clusters of a service with the same preference: they are in one tier of the failover order, and all
 // are live, drained or silent.
 type Tier struct {
-	// Silent is true if the clusters are silent.
+	// Silent is true if the clusters are silent, or if the registries of these endpoints are lost.
 	Silent bool
 	// Drained is true if the clusters are in drained centers. They are used before silent ones, because they are known
 	// to be alive.
@@ -58,6 +58,10 @@ type Tier struct {
 	// Number is the place in the failover order, from 0.
 	Number   int
 	Clusters []*Cluster
+
+	cutovers []catalog.Cutover
+	// whole is set if the tier is the result of a cutover. It is the tier before the cutover.
+	whole *Tier
 }
 
 // Cluster is a cluster with the endpoints that serve one port. It contains each address once.
@@ -67,11 +71,16 @@ type Cluster struct {
 	// Gateways are set for a cluster in another network. Callers connect to them instead of the endpoints, which still decide about the
 	// cluster's health and weight.
 	Gateways []netip.AddrPort
+	// LostPart is true if these are the lost endpoints of a cluster that also has live ones. The cluster is then in two tiers.
+	LostPart bool
 	// all counts the endpoints that aren't draining, ready those of them that are ready, and unhealthy the rest. Each
 	// endpoint counts as its weight divided by the mean weight in its cluster. So endpoints of different clusters can
 	// be compared, although their weights can't.
 	all, ready, unhealthy float64
 	weights               float64
+	cutovers              []catalog.Cutover
+	// factors scale the capacities of each side, so that the side gets its share of the calls. Nil means 1.
+	factors []float64
 }
 
 // sorted is like Chosen, for the endpoints that wanted accepts.
@@ -79,14 +88,22 @@ func (f From) sorted(s *catalog.Service, port string, failover []v1alpha1.Failov
 	type placed struct {
 		tier   int
 		silent bool
+		// part is true if only the lost endpoints are placed here (silent), or only the live ones.
+		part bool
 		*catalog.ClusterEndpoints
 	}
 	var clusters []placed
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		tier := slices.IndexFunc(failover, func(t v1alpha1.FailoverTier) bool { return f.holds(t, c.Center, c.Region) })
-		if tier >= 0 && !(c.Silent && f.Broken.has(BreakSilentWithdrawn)) {
-			clusters = append(clusters, placed{tier, c.Silent && !f.Broken.has(BreakSilentAlike), c})
+		switch someLost, allLost := c.Lost(); {
+		case tier < 0, c.Silent && f.Broken.has(BreakSilentWithdrawn):
+		case c.Silent || allLost:
+			clusters = append(clusters, placed{tier, !f.Broken.has(BreakSilentAlike), false, c})
+		case someLost:
+			clusters = append(clusters, placed{tier, false, true, c}, placed{tier, true, true, c})
+		default:
+			clusters = append(clusters, placed{tier, false, false, c})
 		}
 	}
 	slices.SortFunc(clusters, func(a, b placed) int {
@@ -98,15 +115,23 @@ func (f From) sorted(s *catalog.Service, port string, failover []v1alpha1.Failov
 		if f.Broken.has(BreakDuplicates) {
 			clear(taken)
 		}
-		m := newCluster(c.ClusterEndpoints, port, wanted, f.families(s), taken, ready, f.Broken)
+		here := func(e catalog.Endpoint) bool { return (!c.part || e.Lost == c.silent) && wanted(e) }
+		m := newCluster(c.ClusterEndpoints, port, here, f.families(s), taken, ready, f.Broken)
 		if f.Crosses(s, c.ClusterEndpoints, port) {
-			m = f.behindGateways(s, c.ClusterEndpoints, port, wanted, taken)
+			m = f.behindGateways(s, c.ClusterEndpoints, port, here, taken)
+			if c.part && !c.silent && m.ready == 0 { // the gateways go to the lost part, which may have ready endpoints
+				for _, g := range m.Gateways {
+					delete(taken, g)
+				}
+				continue
+			}
 		}
+		m.LostPart, m.cutovers = c.part && c.silent, s.Cutovers
 		if len(m.Endpoints) == 0 {
 			continue
 		}
 		if last := len(out) - 1; last < 0 || out[last].Silent != c.silent || out[last].Drained != c.Drained || out[last].Number != c.tier {
-			out = append(out, &Tier{Silent: c.silent, Drained: c.Drained, Number: c.tier})
+			out = append(out, &Tier{Silent: c.silent, Drained: c.Drained, Number: c.tier, cutovers: s.Cutovers})
 		}
 		g := out[len(out)-1]
 		g.Clusters = append(g.Clusters, m)
@@ -179,6 +204,13 @@ func newCluster(c *catalog.ClusterEndpoints, port string, wanted func(catalog.En
 			m.weights += float64(e.Weight)
 		}
 	}
+	m.measure()
+	return m
+}
+
+// measure sums the capacities of the ready and the unhealthy endpoints.
+func (m *Cluster) measure() {
+	m.ready, m.unhealthy = 0, 0
 	for _, e := range m.Endpoints {
 		switch e.State {
 		case modelpb.EndpointState_ENDPOINT_STATE_READY:
@@ -187,11 +219,20 @@ func newCluster(c *catalog.ClusterEndpoints, port string, wanted func(catalog.En
 			m.unhealthy += m.Capacity(e)
 		}
 	}
-	return m
 }
 
-// Capacity returns an endpoint's weight divided by the mean weight of its cluster's endpoints.
-func (m *Cluster) Capacity(e catalog.Endpoint) float64 { return float64(e.Weight) * m.all / m.weights }
+// Capacity returns an endpoint's weight divided by the mean weight of its cluster's endpoints. In a cluster from Arrange, it also reflects
+// the share that a cutover gives to the endpoint's side.
+func (m *Cluster) Capacity(e catalog.Endpoint) float64 {
+	if m.factors == nil {
+		return m.ownCapacity(e)
+	}
+	return float64(m.ownCapacity(e) * m.factors[e.Side]) // the conversion keeps the compiler from fusing, so all processors round alike
+}
+
+func (m *Cluster) ownCapacity(e catalog.Endpoint) float64 {
+	return float64(e.Weight) * m.all / m.weights
+}
 
 func lessTraffic(a, b modelpb.EndpointState) modelpb.EndpointState {
 	for _, s := range []modelpb.EndpointState{

@@ -30,8 +30,10 @@ type endpoint struct {
 	ports []uint16
 	// refused says why the cluster may not publish it. Empty: it may.
 	refused string
-	state   string
-	why     string
+	// inside is the Registry whose cutover moves calls away from it.
+	inside string
+	state  string
+	why    string
 	// own says that the reason is its own, and not that of all endpoints in its cluster.
 	own bool
 }
@@ -53,6 +55,7 @@ func (s *service) endpointsOf(m *member, export catalog.Export) (all []*endpoint
 			if export.Bounds != nil {
 				one.refused = export.Bounds.Unused(s.name, e.Address)
 			}
+			s.mark(one)
 			one.judge(none && s.merged != nil)
 			all = append(all, one)
 		}
@@ -78,6 +81,8 @@ func (e *endpoint) judge(withoutPort bool) {
 		e.state, e.why = answers.InLane, "it gets only the calls for the lane "+tiers.Lane(e.Endpoint)
 	case e.of.brief != "":
 		e.state, e.why, e.own = answers.Demoted, e.of.brief, false
+	case e.Lost:
+		e.state, e.why, e.own = answers.Demoted, "its registry doesn't answer", false
 	default:
 		e.state, e.own = answers.Ready, false
 	}
@@ -208,7 +213,7 @@ func (e *endpoint) answer() answers.Endpoint {
 	out := answers.Endpoint{
 		Address: e.Address.String(), Ports: map[string]uint16{}, Cluster: e.of.Cluster, Center: e.of.Center, Unit: e.unit,
 		Zone: e.Endpoint.Details.GetZone(), Node: e.Endpoint.Details.GetNode(), Hostname: e.Endpoint.Details.GetHostname(),
-		Labels: e.Endpoint.Details.GetLabels(), Weight: e.Weight, State: e.state, Why: e.why,
+		Labels: e.Endpoint.Details.GetLabels(), Inside: e.inside, Weight: e.Weight, State: e.state, Why: e.why,
 	}
 	for i, name := range e.names {
 		out.Ports[name] = e.ports[i]

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
@@ -43,7 +44,7 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 	for _, shares := range arranged {
 		r.Tiers = append(r.Tiers, answers.Tier{Targets: targets(shares, state, 1)})
 	}
-	if len(arranged) > 0 && s.Policy != nil && len(s.Policy.Weights)+len(s.Policy.Split) > 0 {
+	if len(arranged) > 0 && len(s.Weights(from.Center))+len(splitOf(s)) > 0 {
 		r.Tiers = divided(from, s, port, r.Tiers)
 	}
 	for _, tier := range r.Tiers {
@@ -58,6 +59,13 @@ func route(from tiers.From, s *catalog.Service, port string) answers.Route {
 		r.Problem = "no endpoint is ready, so calls go to those that are not"
 	}
 	return r
+}
+
+func splitOf(s *catalog.Service) []v1alpha1.Subset {
+	if s.Policy == nil {
+		return nil
+	}
+	return s.Policy.Split
 }
 
 // targets returns the clusters of one priority, which gets a part of all calls.
@@ -82,13 +90,18 @@ func targets(shares []tiers.Share, state modelpb.EndpointState, part float64) (a
 	return all
 }
 
-// divided puts the clusters first among which the weights and the split of a policy divide the calls. The rest of the usual tiers follows.
-func divided(from tiers.From, s *catalog.Service, port string, usual []answers.Tier) []answers.Tier {
-	parts := tiers.Divide(func(c tiers.Choice) tiers.Reach { return from.Reach(from.Chosen(s, port, c)) }, s.Policy.Weights, s.Policy.Split)
-	var sum float64
+// partsOf divides the calls of some callers by the weights of centers and by the policy's split. It also returns the sum of the weights.
+func partsOf(from tiers.From, s *catalog.Service, port string) (parts []tiers.Part, sum float64) {
+	parts = tiers.Divide(func(c tiers.Choice) tiers.Reach { return from.Reach(from.Chosen(s, port, c)) }, s.Weights(from.Center), splitOf(s))
 	for _, part := range parts {
 		sum += float64(part.Weight)
 	}
+	return parts, sum
+}
+
+// divided puts the clusters first among which weights and a split divide the calls. The rest of the usual tiers follows.
+func divided(from tiers.From, s *catalog.Service, port string, usual []answers.Tier) []answers.Tier {
+	parts, sum := partsOf(from, s, port)
 	var first []answers.Target
 	find := func(t answers.Target) int {
 		return slices.IndexFunc(first, func(o answers.Target) bool { return o.Cluster == t.Cluster })
@@ -104,11 +117,12 @@ func divided(from tiers.From, s *catalog.Service, port string, usual []answers.T
 		}
 	}
 	all := []answers.Tier{{Targets: first}}
+	counted := map[string]bool{} // a cluster is in a second tier with its lost endpoints, or with the side of a cutover that stands by
 	for _, tier := range usual {
 		var rest []answers.Target
 		for _, t := range tier.Targets {
-			if i := find(t); i >= 0 {
-				first[i].Endpoints = t.Endpoints // of all subsets
+			if i := find(t); i >= 0 && !counted[t.Cluster] {
+				first[i].Endpoints, counted[t.Cluster] = t.Endpoints, true // of all subsets
 			} else {
 				rest = append(rest, t)
 			}
@@ -174,7 +188,7 @@ func readyIn(cell *catalog.Cell) (n int) {
 		}
 		for _, slice := range c.Slices {
 			for e := range slice.Whole() {
-				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY && tiers.Lane(e) == "" {
+				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY && !e.Lost && tiers.Lane(e) == "" {
 					n++
 				}
 			}

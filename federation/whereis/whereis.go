@@ -114,6 +114,8 @@ func (e *Estate) Service(name string, page Page) (answers.Service, bool) {
 	if native := s.merged.Details.GetNativeName(); native != "" && native != name {
 		out.Aliases = append([]string{native}, out.Aliases...)
 	}
+	out.Steering = steering(s.merged.Shift)
+	out.Cutovers = e.cutovers(s.merged)
 	if s.merged.Units != nil {
 		out.Owners = owners(s.merged.Units)
 		return out, true
@@ -138,6 +140,8 @@ type service struct {
 	// members are the clusters that export it, by name.
 	members   []*member
 	endpoints []*endpoint
+	// marked holds the endpoints of merged that are lost or inside a registry.
+	marked map[listener]catalog.Endpoint
 }
 
 // member is a cluster that exports a service.
@@ -155,6 +159,7 @@ type member struct {
 func (e *Estate) look(name string) *service {
 	s := &service{Estate: e, name: name, policy: e.policies[name], unitization: e.bound[name]}
 	s.merged, _ = e.Catalog.Service(name)
+	s.marked = markedEndpoints(s.merged)
 	for _, export := range e.Catalog.Exports(name) {
 		last := len(s.members) - 1
 		if last < 0 || s.members[last].Cluster != export.Cluster {

@@ -143,3 +143,17 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations: {summary: "{{ $labels.instance }} has problems with the xDS server {{ $labels.upstream }}: see its status page"}
+  - alert: PentadShiftRolledBack
+    expr: max by (shift) (pentad_server_shifts{phase="RolledBack"}) == 1
+    labels: {severity: critical}
+    annotations: {summary: "Traffic shift {{ $labels.shift }} has taken its weights back: see pentad shift explain"}
+  - alert: PentadShiftStuck
+    expr: max by (shift, phase) (pentad_server_shifts{phase=~"Preparing|Returning"}) == 1
+    for: 20m
+    labels: {severity: warning}
+    annotations: {summary: "Traffic shift {{ $labels.shift }} has been {{ $labels.phase }} for 20 minutes: see pentad shift explain"}
+  - alert: PentadStorePrecheckRed
+    expr: min by (store) (pentad_server_store_checks{light="red"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations: {summary: "{{ $value }} checks of store {{ $labels.store }} are red: see pentad store show"}

@@ -69,7 +69,7 @@ func TestPackages(t *testing.T) {
 		}
 	})
 	t.Run("units find what they start", func(t *testing.T) {
-		units, err := filepath.Glob(filepath.Join(installed, "usr/lib/systemd/system/*.service"))
+		units, err := filepath.Glob(filepath.Join(installed, "usr/lib/systemd/system/*[^@].service"))
 		if err != nil || len(units) != 3 {
 			t.Fatalf("units: %v %v", units, err)
 		}
@@ -87,6 +87,12 @@ func TestPackages(t *testing.T) {
 					t.Error(err)
 				}
 			}
+		}
+	})
+	t.Run("only the keeper gets the signal that stops its unit", func(t *testing.T) {
+		text := read(t, filepath.Join(installed, "usr/lib/systemd/system/pentad-keeper@.service"))
+		if !strings.Contains(text, "\nKillMode=mixed\n") || regexp.MustCompile(`(?m)^\w+=.*pentad-agent`).MatchString(text) {
+			t.Errorf("the unit must have KillMode=mixed, and must not depend on the agent:\n%s", text)
 		}
 	})
 }

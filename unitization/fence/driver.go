@@ -13,6 +13,8 @@ var (
 	ErrGarbage = errors.New("invalid answer")
 	// ErrTimeout means that no answer arrived in time. The member may have acted or not.
 	ErrTimeout = errors.New("no answer in time")
+	// ErrUnderWay means that the member still works on the step, and goes on without the caller. The next call joins it.
+	ErrUnderWay = errors.New("the step is under way")
 )
 
 // Request is a call to a member.

@@ -8,7 +8,8 @@ import (
 // Action is the kind of an Order.
 type Action int
 
-// The actions, in the order of a switchover. Status is no order: it only reads the member's state.
+// The actions, in the order of a switchover. Status is no order: it only reads the member's state. Follow is no order either: it is
+// what a member does when another one becomes the primary (Order.At).
 const (
 	Status Action = iota
 	Fence
@@ -16,9 +17,10 @@ const (
 	Promote
 	Open
 	Unfence
+	Follow
 )
 
-var actions = [...]string{"Status", "Fence", "CatchUp", "Promote", "Open", "Unfence"}
+var actions = [...]string{"Status", "Fence", "CatchUp", "Promote", "Open", "Unfence", "Follow"}
 
 func (a Action) String() string {
 	if a < 0 || int(a) >= len(actions) {
@@ -94,6 +96,18 @@ type Order struct {
 
 // For reports whether the order concerns a member.
 func (o Order) For(member string) bool { return o.Member == "" || o.Member == member }
+
+// At returns what the order means for a member with a keeper. While another member catches up, it stays fenced. When another member is promoted
+// or opened, it follows that one.
+func (o Order) At(member string) Action {
+	switch {
+	case o.For(member):
+		return o.Action
+	case o.Action == CatchUp:
+		return Fence
+	}
+	return Follow
+}
 
 // State is the state of a member, as it reports it.
 type State struct {

@@ -15,8 +15,11 @@ type RunnerConfig struct {
 	Timeout time.Duration
 	// Pause is the time before a failed call is repeated. It doubles each time, up to Longest.
 	Pause, Longest time.Duration
-	// Recheck is the time between calls of Status while there is nothing else to do.
+	// Recheck is the time between calls while there is nothing else to do.
 	Recheck time.Duration
+	// Keeper says that the member has a keeper. It then also gets the orders for other members (Order.At), and the order in force is
+	// repeated instead of Status. Only the answer to a step shows that the step has ended, because a keeper stores the token first.
+	Keeper bool
 }
 
 // Defaults of a RunnerConfig's zero fields.
@@ -37,6 +40,12 @@ type breakage struct {
 	waitsForEver planted.Fault
 	// finishesFirst lets a running call end before it starts a new order.
 	finishesFirst planted.Fault
+	// statusCounts accepts a keeper's Status as proof that a step has ended.
+	statusCounts planted.Fault
+	// followerReports reports an order that was for another member.
+	followerReports planted.Fault
+	// underWayFails treats a step that is under way as a failure.
+	underWayFails planted.Fault
 }
 
 // Runner is the pure core that carries out the orders of one store at one member. Its owner calls Ordered when the order in force
@@ -59,6 +68,14 @@ type Runner struct {
 	// last is the last state that the member reported. before is the last state before the order in force, and was the last state
 	// before the last order that was carried out. Zero means unknown.
 	last, before, was State
+	// answered says that last is known.
+	answered bool
+	// skipStatus says that the next call of a keeper is the step, although the member's state is unknown.
+	skipStatus bool
+	// progress describes the step that is under way.
+	progress string
+	// again says that the next call must begin without a pause.
+	again bool
 
 	running  *Attempt
 	began    time.Duration
@@ -125,15 +142,18 @@ func NewRunner(cfg RunnerConfig) *Runner {
 
 // Ordered sets the order in force, or nil if there is none. Repeating it has no effect.
 func (r *Runner) Ordered(o *Order, now time.Duration) {
-	if o != nil && !o.For(r.cfg.Member) {
+	if o != nil && !o.For(r.cfg.Member) && !r.cfg.Keeper {
 		o = nil
 	}
 	if r.order == o || r.order != nil && o != nil && *r.order == *o {
 		return
 	}
 	r.order, r.before = o, r.last
-	r.holds, r.err, r.failures, r.next = false, nil, 0, now
+	r.holds, r.err, r.progress, r.failures, r.next = false, nil, "", 0, now
 }
+
+// Recheck schedules the next call at once, or after the running one. The owner calls it when the member or its Task may have changed.
+func (r *Runner) Recheck() { r.again = true }
 
 // Next returns what to do next.
 func (r *Runner) Next(now time.Duration) Do {
@@ -150,7 +170,7 @@ func (r *Runner) Next(now time.Duration) Do {
 			return do
 		}
 	}
-	if now < r.next {
+	if now < r.next && !r.again {
 		do.Wait = r.next - now
 		return do
 	}
@@ -163,13 +183,21 @@ func (r *Runner) Next(now time.Duration) Do {
 		call.Request = Request{
 			Store: o.Store, Member: r.cfg.Member, Token: o.Token, Switchover: o.UID, Step: o.Step, Position: o.Position,
 		}
-		if r.asked && !r.holds {
-			call.Action = o.Action
+		if r.stepIsNext() {
+			call.Action = o.At(r.cfg.Member)
 		}
 	}
-	r.running, r.began = call, now
+	r.running, r.began, r.again = call, now, false
 	do.Call, do.Wait = call, r.cfg.Timeout
 	return do
+}
+
+// stepIsNext reports whether the next call carries out the order in force. Otherwise it is Status.
+func (r *Runner) stepIsNext() bool {
+	if r.cfg.Keeper {
+		return r.answered || r.skipStatus
+	}
+	return r.asked && !r.holds
 }
 
 // Answered records the result of a call. The result is dropped if the call was given up, or was made for another order than the one
@@ -190,10 +218,25 @@ func (r *Runner) Answered(id uint64, s State, err error, now time.Duration) {
 		if action == Status && r.order != nil && !r.holds && s.Token < r.order.Token {
 			r.before = s
 		}
-		r.last = s
+		r.last, r.answered = s, true
+	}
+	switch {
+	case !r.cfg.Keeper || r.order == nil:
+	case action == Status && !r.broken.statusCounts.Active():
+		if err == nil {
+			r.note(s)
+		}
+		r.notYet(now)
+		return
+	case errors.Is(err, ErrUnderWay) && !r.broken.underWayFails.Active():
+		// The next call joins the step. It waits only if the keeper answered at once, so that the two don't spin.
+		r.running, r.progress, r.next = nil, err.Error(), max(now, r.began+r.cfg.Pause)
+		return
 	}
 	if err == nil && r.order != nil {
-		err = r.order.Obeyed(s)
+		mine := *r.order
+		mine.Action = mine.At(r.cfg.Member)
+		err = mine.Obeyed(s)
 		if r.broken.trusts.Active() {
 			err = nil
 		}
@@ -211,12 +254,12 @@ func (r *Runner) Answered(id uint64, s State, err error, now time.Duration) {
 }
 
 // good records the state of a member that has carried out the order in force, if there is one. The report keeps the first state
-// after the order, so that it does not change with each write.
+// after the order, so that it does not change with each write. It never names an order for another member, or the standing order,
+// which belongs to no switchover.
 func (r *Runner) good(s State) {
-	if r.order == nil {
-		if r.obeyed == nil && (!r.asked || s.Token != r.reported.Token) {
-			r.reported = s
-		}
+	if o := r.order; o == nil || o.Token == 0 || !o.For(r.cfg.Member) && !r.broken.followerReports.Active() {
+		r.note(s)
+		r.holds = o != nil
 		return
 	}
 	if !r.holds && r.obeyed != r.order {
@@ -225,14 +268,22 @@ func (r *Runner) good(s State) {
 	r.holds = true
 }
 
+// note puts a state into the report, as long as the report names no order.
+func (r *Runner) note(s State) {
+	if r.obeyed == nil && (!r.asked || s.Token != r.reported.Token) {
+		r.reported = s
+	}
+}
+
 // notYet records that a member has not carried out the order in force, and schedules the call for it at once.
 func (r *Runner) notYet(now time.Duration) {
-	r.running, r.asked, r.holds, r.next = nil, true, false, now
+	r.running, r.asked, r.skipStatus, r.holds, r.next = nil, true, true, false, now
 }
 
 // end records the end of a call.
 func (r *Runner) end(err error, now time.Duration) {
-	r.running, r.asked = nil, true
+	r.skipStatus = r.running != nil && r.running.Action == Status && r.order != nil
+	r.running, r.asked, r.progress = nil, true, ""
 	if err == nil {
 		r.err, r.failures, r.next = nil, 0, now+r.cfg.Recheck
 		return
@@ -263,6 +314,12 @@ func (r *Runner) Report() Report {
 	}
 	return report
 }
+
+// Progress describes the step that a keeper is working on. It is empty if no step is under way.
+func (r *Runner) Progress() string { return r.progress }
+
+// Done reports whether the member has carried out the order in force.
+func (r *Runner) Done() bool { return r.holds && r.err == nil }
 
 // Known reports whether the member's state was requested since the start. Before that, Report is empty.
 func (r *Runner) Known() bool { return r.asked }

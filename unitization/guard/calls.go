@@ -10,12 +10,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"pentad.dev/pentad/unitization/shed"
 )
 
-// UnaryClientInterceptor adds the shard to each call, and repeats the call if it is refused.
+// UnaryClientInterceptor adds the shard to each call, and repeats the call if a guard refuses it. It also sends the importance in the
+// context, if there is one. It never repeats a call that was refused because of overload.
 func (c *Client) UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption) error {
+		ctx = shed.OutgoingContext(ctx)
 		md, try, err := c.begin(ctx, method)
 		if err != nil {
 			return err
@@ -32,11 +36,12 @@ func (c *Client) UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	}
 }
 
-// StreamClientInterceptor adds the shard to each call. If a stream is refused before it is open, as routes do, it is tried again.
-// After that, its messages may already have been sent, so the caller gets the refusal.
+// StreamClientInterceptor adds the shard and the importance to each call. If a stream is refused before it is open, as routes do, it is
+// tried again. After that, its messages may already have been sent, so the caller gets the refusal.
 func (c *Client) StreamClientInterceptor() grpc.StreamClientInterceptor {
 	return func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, streamer grpc.Streamer,
 		opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		ctx = shed.OutgoingContext(ctx)
 		md, try, err := c.begin(ctx, method)
 		if err != nil {
 			return nil, err

@@ -17,6 +17,7 @@ import (
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/unitization/permit/stream"
 	"pentad.dev/pentad/unitization/route"
+	"pentad.dev/pentad/unitization/shed"
 )
 
 // The headers, in lower case as gRPC sends them.
@@ -51,6 +52,9 @@ type Config struct {
 	// Observer is called for each decision on a write, and for ranges that open and close here. Many goroutines call it at the same
 	// time, while the request waits, so it must be fast, and must not call the guard. It may be nil.
 	Observer func(Event)
+	// Limiter makes the interceptors and Handler shed overload by importance. A request passes it before the guard checks the permit,
+	// so a request that waits delays no freeze. With nil, there is no limit.
+	Limiter *shed.Limiter
 	// Dial may be nil.
 	Dial stream.Dialer
 	// Log may be nil.

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+
+	"pentad.dev/pentad/unitization/shed"
 )
 
 // Headers of refused HTTP responses, together with HeaderCell.
@@ -19,6 +21,13 @@ const (
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
 // invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own.
 func (g *Guard) Handler(next http.Handler) http.Handler {
+	if g.cfg.Limiter == nil {
+		return g.checkRequests(next)
+	}
+	return g.cfg.Limiter.Handler(g.checkRequests(next))
+}
+
+func (g *Guard) checkRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := g.state.Load()
 		var d Decision
@@ -26,6 +35,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 		d.accept()
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {
+			shed.IgnoreLatency(r.Context())
 			code, body := refusal.HTTP(w.Header())
 			w.WriteHeader(code)
 			_, _ = w.Write(body) // if the connection is gone, the error has no receiver
@@ -88,13 +98,11 @@ func refusalOfHTTP(resp *http.Response) *Refusal {
 	return r
 }
 
-// RoundTripper adds the shard to requests and repeats refused ones, as the gRPC interceptors do. A request with a body is repeated
-// only if it has GetBody. The caller gets the response of the last refusal. A nil base means http.DefaultTransport.
+// RoundTripper adds the shard and the importance to requests and repeats refused ones, as the gRPC interceptors do. A request with a
+// body is repeated only if it has GetBody. The caller gets the response of the last refusal. A nil base means
+// http.DefaultTransport.
 func (c *Client) RoundTripper(base http.RoundTripper) http.RoundTripper {
-	if base == nil {
-		base = http.DefaultTransport
-	}
-	return &roundTripper{c, base}
+	return &roundTripper{c, shed.RoundTripper(base)}
 }
 
 type roundTripper struct {

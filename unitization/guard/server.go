@@ -10,11 +10,24 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"pentad.dev/pentad/unitization/shed"
 )
 
 // UnaryServerInterceptor checks each call. A write is in progress until its handler returns. Work that the handler leaves to other
 // goroutines is not included.
 func (g *Guard) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
+	check := g.checkUnary()
+	if g.cfg.Limiter == nil {
+		return check
+	}
+	limit := g.cfg.Limiter.UnaryServerInterceptor()
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		return limit(ctx, req, info, func(ctx context.Context, req any) (any, error) { return check(ctx, req, info, handler) })
+	}
+}
+
+func (g *Guard) checkUnary() grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if beside(info.FullMethod) {
 			return handler(ctx, req)
@@ -22,6 +35,7 @@ func (g *Guard) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
 		d := g.Check(info.FullMethod, metadata.ValueFromIncomingContext(ctx, HeaderShard))
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
+			shed.IgnoreLatency(ctx)
 			_ = grpc.SetTrailer(ctx, r.trailer()) // it fails only outside of a gRPC server
 			return nil, r
 		}
@@ -37,6 +51,17 @@ func (g *Guard) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
 // handler that continues to work on an earlier message must call Permission.Check before it writes. A refused message ends the call
 // with the refusal, whatever the handler returns.
 func (g *Guard) StreamServerInterceptor() grpc.StreamServerInterceptor {
+	check := g.checkStream()
+	if g.cfg.Limiter == nil {
+		return check
+	}
+	withImportance := g.cfg.Limiter.StreamServerInterceptor()
+	return func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+		return withImportance(srv, ss, info, func(srv any, ss grpc.ServerStream) error { return check(srv, ss, info, handler) })
+	}
+}
+
+func (g *Guard) checkStream() grpc.StreamServerInterceptor {
 	return func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 		if beside(info.FullMethod) {
 			return handler(srv, ss)

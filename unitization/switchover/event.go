@@ -24,6 +24,7 @@ type (
 		Primary     string
 		Synchronous bool
 		HoldsPermit bool
+		Elects      bool
 	}
 	// RetireStore removes a store that no switchover moves.
 	RetireStore struct{ Store string }

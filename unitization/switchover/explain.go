@@ -74,7 +74,8 @@ func (s State) waitingFencing(sw *Switchover) string {
 		}
 		store := s.Stores[move.Store]
 		var lacks []string
-		if !d.closed(sw, move) {
+		majorityIsEnough := store.Elects && sw.Mode == Disaster
+		if !d.closed(sw, move) && !majorityIsEnough {
 			lacks = append(lacks, s.lacksPrimary(sw, move, store))
 		}
 		reports := sw.Reports[move.Store]

@@ -12,7 +12,9 @@ type explorer struct {
 	c       scenario
 	machine *machineTable
 	world   World
-	limit   int // highest number of states; 0 means no limit
+	// standing is the number of the order that keepers get before the first switchover.
+	standing uint8
+	limit    int // highest number of states; 0 means no limit
 
 	found  numbers
 	worlds []world

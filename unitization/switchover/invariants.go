@@ -104,6 +104,9 @@ func (s State) checkStore(name string, store *Store) error {
 	if store.Token > s.Epoch || store.Accepting && store.Fenced {
 		return errors.New("its token is ahead of the epoch, or it is fenced and takes writes")
 	}
+	if store.Elects && !store.Synchronous {
+		return errors.New("it elects its leader, but is not synchronous")
+	}
 	if store.Order != nil && store.Order.Token != store.Token {
 		return fmt.Errorf("its order has token %d, and it has %d", store.Order.Token, store.Token)
 	}

@@ -29,8 +29,10 @@ type facts struct {
 	view, order uint8 // numbers; order 0: none
 	epoch       uint8
 	primary     int8 // the member that may get a permit; -1: none
-	phases      [3]Phase
-	freezes     [3]uint8
+	// allowed is the set of members that may still take writes according to the state.
+	allowed uint8
+	phases  [3]Phase
+	freezes [3]uint8
 	// open contains the open sessions in a and b, by start. firstClosed says that the first session in a is closed.
 	open        [2]uint8
 	firstClosed bool
@@ -107,6 +109,13 @@ func (t *machineTable) read(s State) facts {
 	if store := s.Stores["s"]; store != nil {
 		if store.Order != nil {
 			f.order = intern(&t.orders, *store.Order)
+		}
+		switch {
+		case store.Fenced:
+		case store.Restored:
+			f.allowed = 1<<len(centers) - 1
+		default:
+			f.allowed = 1 << indexOf(store.Primary)
 		}
 		if store.Accepting {
 			f.primary = int8(strings.Index(centers, store.Primary))
@@ -201,11 +210,13 @@ func exploredEstate(c scenario) (World, State) {
 	var s State
 	for _, e := range []Event{
 		DeclareStore{Store: "s", Members: members, Primary: c.primary, Synchronous: c.synchronous,
-			HoldsPermit: c.holdsPermit},
+			HoldsPermit: c.holdsPermit, Elects: c.elects},
 		DeclareMap{Unitization: "users", Shards: 2, Permit: time.Second, Baseline: baseline},
-		OpenSession{relaySession(0, 1)},
 	} {
 		s, _ = s.Apply(e)
+	}
+	if !c.keepers {
+		s, _ = s.Apply(OpenSession{relaySession(0, 1)})
 	}
 	if c.chains == 2 {
 		s, _ = s.Apply(OpenSession{relaySession(1, 1)})

@@ -2,6 +2,7 @@ package switchover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -97,5 +98,5 @@ func plants() []plant {
 			brokenWaitInPlanned, 0,
 			wrongCell},
 		{"18", "a write outlives its permit where no fence is", disaster, 0, brokenDeadlines, wrongCell},
-	}, restoredPlants()...)
+	}, slices.Concat(restoredPlants(), keeperPlants())...)
 }

@@ -29,14 +29,14 @@ func (s State) Found() (stores map[string]bool) {
 // found chooses the member that takes a store's writes from now on, or explains why that is not possible yet.
 //
 // Each member closes: it reports that itself, or its permit ends, if it holds one. If a store is synchronous and its members hold
-// permits, a majority knows every acknowledged write. For every other store, all members must report, since a silent one may have
-// been the primary. Then the highest position decides, as in every switchover. Tokens don't decide: the token of a member says only
-// which order reached it last, and a fence also reaches members that lack writes. Among the members with the highest position, the
-// last primary is preferred, then the primary in the restored state.
+// permits, or if it elects its own leader, a majority knows every acknowledged write. For every other store, all members must report,
+// since a silent one may have been the primary. Then the highest position decides, as in every switchover. Tokens don't decide: the token
+// of a member says only which order reached it last, and a fence also reaches members that lack writes. Among the members with the
+// highest position, the last primary is preferred, then the primary in the restored state.
 func (d *draft) found(name string) (target, why string) {
 	store, r := d.Stores[name], d.recovery(name)
 	silent := silentMembers(store.Members, r.Reports)
-	majority := store.Synchronous && store.HoldsPermit || d.broken.has(brokenFoundByMajority)
+	majority := store.Synchronous && store.HoldsPermit || store.Elects || d.broken.has(brokenFoundByMajority)
 	switch {
 	case d.broken.has(brokenFoundUnfenced):
 		return store.Primary, ""

@@ -2,6 +2,7 @@ package switchover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -78,7 +79,7 @@ func scenarios() []scenario {
 		with(stored, "superseded", func(c *scenario) {
 			c.holdsPermit, c.cuts, c.cutCenter, c.writes, c.waits = true, 1, 1, 1, map[int]Phase{1: PhaseCommitted}
 		}, moved, superseding("x", to(Disaster, "u", "c", "c"))),
-	}, restoredScenarios()...)
+	}, slices.Concat(restoredScenarios(), keeperScenarios())...)
 }
 
 func with(c scenario, name string, edit func(*scenario), requests ...Request) scenario {
@@ -105,12 +106,15 @@ func scenarioNamed(name string) scenario {
 func deeper() []scenario {
 	var more []scenario
 	for _, c := range scenarios() {
-		if c.liveness || c.restarts+c.hangs+c.cuts+c.aborts == 0 {
+		if c.liveness || c.restarts+c.hangs+c.cuts+c.aborts+c.slows+c.crashes == 0 {
 			continue
 		}
 		c.name, c.writes, c.leaders, c.aborts = c.name+", deeper", 2, 1, 1
 		if c.restarts > 0 {
 			c.lateAnswers = true
+		}
+		if c.keepers {
+			c.hangs, c.slows, c.crashes = 1, 1, 1
 		}
 		more = append(more, c)
 	}

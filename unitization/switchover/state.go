@@ -63,6 +63,9 @@ type Store struct {
 	Synchronous bool
 	// HoldsPermit says that a primary without connection closes by itself when its permit ends.
 	HoldsPermit bool
+	// Elects says that the members elect their own leader, and that a fence is a write of the store itself. So a fence that a majority
+	// has stored closes every member, also one that is out of reach (rule 17).
+	Elects bool `json:",omitempty"`
 	// Primary is the member that takes writes. While the store is closed, it is the last one that did.
 	Primary string
 	// Accepting says whether the primary may get a permit.

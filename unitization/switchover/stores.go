@@ -10,20 +10,23 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 	if len(members) == 0 {
 		return problem("spec.members", e.Members, "must not be empty")
 	}
+	if e.Elects && !e.Synchronous {
+		return problem("spec.replication", "Asynchronous", "must be Synchronous, because the store elects its own leader")
+	}
 	have := d.Stores[e.Store]
 	if have == nil {
 		if !slices.Contains(members, e.Primary) {
 			return problem("spec.primary", e.Primary, "is none of the members")
 		}
 		d.Stores = put(d.Stores, e.Store, &Store{Members: members, Synchronous: e.Synchronous,
-			HoldsPermit: e.HoldsPermit, Primary: e.Primary, Accepting: true})
+			HoldsPermit: e.HoldsPermit, Elects: e.Elects, Primary: e.Primary, Accepting: true})
 		if d.Restored != nil { // if the store existed after the backup was made, its members know more than this state
 			d.closeRestored(e.Store)
 		}
 		return nil
 	}
 	same := slices.Equal(members, have.Members) && e.Synchronous == have.Synchronous &&
-		e.HoldsPermit == have.HoldsPermit
+		e.HoldsPermit == have.HoldsPermit && e.Elects == have.Elects
 	switch {
 	case same:
 		return nil
@@ -37,7 +40,7 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 		return problem("spec.members", members, "%s is the primary: move it by a switchover first", have.Primary)
 	}
 	store := d.editStore(e.Store)
-	store.Members, store.Synchronous, store.HoldsPermit = members, e.Synchronous, e.HoldsPermit
+	store.Members, store.Synchronous, store.HoldsPermit, store.Elects = members, e.Synchronous, e.HoldsPermit, e.Elects
 	return nil
 }
 
@@ -133,7 +136,13 @@ func (d *draft) closed(sw *Switchover, move StoreMove) bool {
 	reported := d.primaryReported(sw, move)
 	ended := sw.Mode == Disaster && store.HoldsPermit && sw.WaitedOut
 	confirmed := sw.Mode == Disaster && sw.Facts[move.Store] != 0
-	return reported || store.Fenced || ended || confirmed || d.broken.has(brokenFenceWithoutPrimary)
+	return reported || store.Fenced || ended || confirmed || d.outvoted(sw, move) || d.broken.has(brokenFenceWithoutPrimary)
+}
+
+// outvoted reports whether, in a Disaster, a majority of a store that elects its leader has reported the fence.
+func (d *draft) outvoted(sw *Switchover, move StoreMove) bool {
+	store := d.Stores[move.Store]
+	return sw.Mode == Disaster && store.Elects && 2*len(sw.Reports[move.Store]) > len(store.Members)
 }
 
 // primaryReported reports whether the old primary itself has reported the fence. If any member may be the primary, all members must
@@ -153,7 +162,7 @@ func (d *draft) recordFence(sw *Switchover) {
 		reported := d.primaryReported(sw, move)
 		store := d.editStore(move.Store)
 		ended := store.HoldsPermit && sw.WaitedOut
-		if sw.Facts[move.Store] == BreakGlass && !reported && !store.Fenced && !ended {
+		if sw.Facts[move.Store] == BreakGlass && !reported && !store.Fenced && !ended && !d.outvoted(sw, move) {
 			store.TwoWritersPossible = sw.Name
 		}
 		store.Fenced = true

@@ -13,7 +13,8 @@ func (x *explorer) lead(w world, emit func(action, world)) {
 		}
 		switch f.phases[i] {
 		case 0:
-			if i == 0 || i == x.c.after || x.c.waits[i] == 0 || f.phases[i-1] >= x.c.waits[i] {
+			due := i == 0 || i == x.c.after || x.c.waits[i] == 0 || f.phases[i-1] >= x.c.waits[i]
+			if due && (x.c.requests[i].Facts["s"] != PoweredOff || w.keepers[0].off) {
 				x.propose(w, i, "declare", emit, func() Event { return x.declare(w, i) })
 			}
 		case PhasePlanned:

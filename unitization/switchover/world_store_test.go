@@ -120,11 +120,7 @@ func (x *explorer) accept(w *world, i int) {
 
 // replicate copies the primary's log to another member, which compares tokens. It also renews the primary's permit.
 func (x *explorer) replicate(w world, from int, emit func(action, world)) {
-	if x.c.holdsPermit && int(x.machine.facts[w.machine].primary) == from && !w.isCut(from) {
-		n := w
-		n.members[from].left = x.c.ticks
-		emit(action{what: "the store's permit is renewed", a: from}, n)
-	}
+	x.renew(w, from, emit)
 	if !x.c.synchronous || !x.accepts(&w, from) {
 		return
 	}
@@ -138,6 +134,14 @@ func (x *explorer) replicate(w world, from int, emit func(action, world)) {
 		to := &n.members[m]
 		to.log, to.tail, to.kept = p.log, p.tail, max(p.kept, to.kept)
 		emit(action{"a replica takes what the primary has", from, m}, n)
+	}
+}
+
+// renew gives a member a permit, if it is the primary of a store that accepts writes.
+func (x *explorer) renew(w world, m int, emit func(action, world)) {
+	if x.c.holdsPermit && int(x.machine.facts[w.machine].primary) == m && !w.isCut(m) {
+		w.members[m].left = x.c.ticks
+		emit(action{what: "the store's permit is renewed", a: m}, w)
 	}
 }
 
@@ -159,22 +163,26 @@ func (x *explorer) agent(w world, m int, emit func(action, world)) {
 		x.obey(w, m, hung, "a hung call comes through", emit)
 	}
 	if r := w.members[m].report; r.order != 0 && !w.isCut(m) {
-		n := w
-		name := action{"report", m, int(r.before)<<24 | int(r.order)<<16 | int(r.tail)<<8 | int(r.index)}
-		if r.primary {
-			name.b |= 1 << 32
-		}
-		n.machine = x.machine.apply(w.machine, name, func() Event { return x.report(m, r) })
-		for i, phase := range x.machine.facts[n.machine].phases {
-			if phase != PhaseFrozen && phase != PhaseFencing {
-				n.waited[i] = 0
-			}
-		}
-		emit(action{what: "a report arrives", a: m}, n)
+		x.deliver(w, m, r, emit)
 	}
 	if x.c.broken.has(brokenControllerCalls) {
 		x.call(w, m, emit)
 	}
+}
+
+// deliver applies a member's report to the state machine.
+func (x *explorer) deliver(w world, m int, r reported, emit func(action, world)) {
+	name := action{"report", m, int(r.before)<<24 | int(r.order)<<16 | int(r.tail)<<8 | int(r.index)}
+	if r.primary {
+		name.b |= 1 << 32
+	}
+	w.machine = x.machine.apply(w.machine, name, func() Event { return x.report(m, r) })
+	for i, phase := range x.machine.facts[w.machine].phases {
+		if phase != PhaseFrozen && phase != PhaseFencing {
+			w.waited[i] = 0
+		}
+	}
+	emit(action{what: "a report arrives", a: m}, w)
 }
 
 func (x *explorer) report(m int, r reported) Event {

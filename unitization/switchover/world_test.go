@@ -10,6 +10,9 @@ type scenario struct {
 	members                  int
 	synchronous, holdsPermit bool
 	twoUnits                 bool
+	// keepers says that a keeper drives each member. Such a world has no guards, because a real database takes a write from any client.
+	// elects says that the members elect their own leader.
+	keepers, elects bool
 	// requests are the switchovers x, y and z. waits lists those that begin when the previous one is at least in the given phase.
 	requests []Request
 	waits    map[int]Phase
@@ -28,6 +31,8 @@ type scenario struct {
 	deadlines bool
 	// The highest number of each fault.
 	leaders, restarts, cuts, hangs, forgets, aborts uint8
+	// slows is the number of long steps in keepers, and crashes the number of their restarts.
+	slows, crashes uint8
 	// cutCenter is the center that loses its connections.
 	cutCenter int
 	// forGood says that the connections never return.
@@ -75,6 +80,20 @@ const (
 	brokenDeadlines
 	brokenNoWait
 	brokenIncarnationReused
+	brokenLockReleased
+	brokenPromotionOutlives
+	brokenReportBeforeEnd
+	brokenFenceKeepsCopying
+	brokenFollowLeavesOpen
+	brokenDiscardEarly
+	brokenDiscardBeforeCopy
+	brokenAcknowledgedBeforeToken
+	brokenStaleSigner
+	brokenSignatureOutlives
+	brokenRestartsOpen
+	brokenFenceWithoutQuorum
+	brokenKeyNotCompared
+	brokenLateGrant
 )
 
 func (b worldBreakage) has(rule worldBreakage) bool { return b&rule != 0 }
@@ -100,6 +119,9 @@ type world struct {
 	// since it applied the restored state.
 	losses, lost, rested uint8
 	saved                uint16
+	// The fields below are used only in worlds with keepers. key is the token in the data of a store that elects its leader.
+	keepers             [3]keeper
+	slows, crashes, key uint8
 }
 
 // permit is a view with its remaining time.
@@ -157,12 +179,15 @@ type reported struct {
 
 func (x *explorer) start() world {
 	w := world{leaders: x.c.leaders, restarts: x.c.restarts, cuts: x.c.cuts, hangs: x.c.hangs, forgets: x.c.forgets,
-		aborts: x.c.aborts, losses: x.c.losses}
+		aborts: x.c.aborts, losses: x.c.losses, slows: x.c.slows, crashes: x.c.crashes}
 	if x.c.losses > 0 && !x.c.anyBackup {
 		w.saved = 1
 	}
 	if x.c.members > 0 {
 		w.members[indexOf(x.c.primary)].open = true
+	}
+	if x.c.keepers {
+		x.adopt(&w)
 	}
 	for i := range w.chains[:x.c.chains] {
 		w.chains[i].session, w.chains[i].boot = 1, x.c.ticks
@@ -177,12 +202,18 @@ func (x *explorer) each(w world, emit func(action, world)) {
 	x.violated = ""
 	next := emit
 	emit = func(a action, n world) { next(a, x.canonical(n)) }
-	x.tick(w, emit)
+	if !x.c.keepers || x.c.holdsPermit || x.c.losses > 0 { // in other worlds, nothing depends on time
+		x.tick(w, emit)
+	}
 	x.faults(w, emit)
 	x.lead(w, emit)
 	if x.c.losses > 0 {
 		x.lose(w, emit)
 		x.leadRestored(w, emit)
+	}
+	if x.c.keepers {
+		x.keep(w, emit)
+		return
 	}
 	for i := range w.chains[:x.c.chains] {
 		x.hold(w, i, emit)
@@ -253,6 +284,9 @@ func (x *explorer) invariants(w world) string {
 		if wr.state == accepted {
 			acked |= 1 << i
 		}
+	}
+	if x.c.keepers {
+		return x.keeperInvariants(&w, acked)
 	}
 	for m := range w.members {
 		if !x.accepts(&w, m) {

@@ -28,6 +28,8 @@ type EnvoyConfig struct {
 	Inbound []string
 	// NoGuard says that the sidecar doesn't guard the writes to Inbound, because the service has no units or its own guard.
 	NoGuard bool
+	// Shed makes the sidecar limit the requests in flight to Inbound, and refuse the least important ones under overload.
+	Shed bool
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
 	Secrets   string
 	Telemetry Telemetry
@@ -76,6 +78,7 @@ func (c EnvoyConfig) file(metadata tree, clusters ...tree) tree {
 			},
 			"lds_config": ads, "cds_config": ads,
 		},
+		"cluster_manager":  tree{"load_stats_config": tree{"api_type": "GRPC", "transport_api_version": "V3", "grpc_services": relaysService()}},
 		"static_resources": tree{"clusters": append([]tree{c.relays()}, clusters...)},
 		// By default, Envoy goes through the statistics of all clusters every 5 s. With 10,000 services, changes then wait for half a second.
 		"stats_flush_on_admin":  true,

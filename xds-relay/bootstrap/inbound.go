@@ -16,6 +16,8 @@ const (
 	maxWrite = 16 << 20
 	// guardCluster leads to the sidecar, on other connections than xDS.
 	guardCluster = "pentad-guard"
+	// shedCluster leads to the sidecar too. It is separate, so that reads can't use up the streams for writes.
+	shedCluster = "pentad-shed"
 	// guardMetadata is the namespace in which the sidecar marks admitted writes.
 	guardMetadata = "pentad.dev.guard"
 )
@@ -33,15 +35,17 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 		return nil, field.ErrorList{field.TooMany(path, len(c.Inbound), maxInbound)}
 	}
 	switch socket := strings.HasPrefix(c.Sidecar, "/"); {
-	case len(c.Inbound) == 0 && (c.Access != "" || c.NoGuard):
-		errs = append(errs, field.Required(path, "with access or no-guard: the ports at which Envoy takes calls for the application"))
-	case c.NoGuard && c.Access == "":
-		errs = append(errs, field.Required(field.NewPath("access"), "with no-guard: otherwise Envoy would check nothing"))
+	case len(c.Inbound) == 0 && (c.Access != "" || c.NoGuard || c.Shed):
+		errs = append(errs, field.Required(path, "with access, shed or no-guard: the ports at which Envoy takes calls for the application"))
+	case c.Shed && !socket:
+		errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar, "must be the path of a sidecar's socket with shed: the sidecar holds the limit"))
+	case c.NoGuard && c.Access == "" && !c.Shed:
+		errs = append(errs, field.Required(field.NewPath("access"), "with no-guard, unless shed is set: otherwise Envoy would check nothing"))
 	case c.NoGuard && !socket && c.Certificates == nil:
 		errs = append(errs, field.Required(field.NewPath("certificates"), "with access, or the path of a sidecar's socket: Envoy shows a certificate to callers"))
 	case len(c.Inbound) > 0 && !c.NoGuard && !socket:
 		errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar,
-			"must be the path of a sidecar's socket: it decides on the writes to inbound; a service without units uses access with no-guard"))
+			"must be the path of a sidecar's socket: it decides on the writes to inbound; a service without units uses access or shed with no-guard"))
 	}
 	for i, text := range c.Inbound {
 		from, to, _ := strings.Cut(text, "=")
@@ -67,8 +71,12 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 // guardedResources returns the static resources of an Envoy with inbound ports.
 func (c EnvoyConfig) guardedResources(ports []inbound) tree {
 	clusters := []tree{c.relays()}
+	http2 := func() tree { return tree{"explicit_http_config": tree{"http2_protocol_options": tree{}}} }
 	if !c.NoGuard {
-		clusters = append(clusters, localCluster(guardCluster, c.Sidecar, tree{"explicit_http_config": tree{"http2_protocol_options": tree{}}}))
+		clusters = append(clusters, localCluster(guardCluster, c.Sidecar, http2()))
+	}
+	if c.Shed {
+		clusters = append(clusters, localCluster(shedCluster, c.Sidecar, http2()))
 	}
 	var listeners []tree
 	for _, in := range ports {
@@ -92,9 +100,15 @@ func localCluster(name, address string, protocol tree) tree {
 
 // listener returns the listener of an inbound port.
 func (c EnvoyConfig) listener(in inbound) tree {
-	manager := in.guarded
-	if c.NoGuard {
-		manager = in.unguarded
+	manager := func() tree {
+		var limit []tree
+		if c.Shed {
+			limit = []tree{shedFilter()}
+		}
+		if c.NoGuard {
+			return in.unguarded(limit)
+		}
+		return in.guarded(limit)
 	}
 	listener := tree{"name": in.name(), "address": socket(in.public.String()), "filter_chains": []tree{{"filters": []tree{httpManager(manager())}}}}
 	if c.Access != "" {
@@ -120,8 +134,8 @@ func (in inbound) manager() tree {
 	}
 }
 
-// guarded returns a connection manager that follows rule 9 of ownership.
-func (in inbound) guarded() tree {
+// guarded returns a connection manager that follows rule 9 of ownership. limit is empty, or contains the filter that sheds overload.
+func (in inbound) guarded(limit []tree) tree {
 	routes := relaysService()
 	routes[0]["initial_metadata"] = []tree{{"key": "pentad-inbound", "value": "true"}} // the sidecar answers by itself
 	manager := in.manager()
@@ -130,28 +144,48 @@ func (in inbound) guarded() tree {
 		"api_config_source": tree{"api_type": "GRPC", "transport_api_version": "V3", "grpc_services": routes},
 	}}
 	manager["upgrade_configs"] = []tree{{"upgrade_type": "websocket", "enabled": false}}
-	manager["http_filters"] = guardFilters()
+	manager["http_filters"] = guardFilters(limit)
 	manager["local_reply_config"] = tree{"mappers": []tree{unanswered()}}
 	return manager
 }
 
-// unguarded returns a connection manager that passes every request on. Only callers limit how long a call takes.
-func (in inbound) unguarded() tree {
+// unguarded returns a connection manager that passes on every request that the filters in limit admit. Only callers limit how long a call
+// takes.
+func (in inbound) unguarded(limit []tree) tree {
 	manager := in.manager()
 	manager["route_config"] = tree{"virtual_hosts": []tree{{"name": in.name(), "domains": []string{"*"}, "routes": []tree{{
 		"match": tree{"prefix": ""}, "route": tree{"cluster": in.name(), "timeout": "0s", "idle_timeout": "0s"},
 	}}}}}
 	manager["upgrade_configs"] = []tree{{"upgrade_type": "websocket"}}
-	manager["http_filters"] = []tree{extension("router", "filters.http.router.v3.Router", tree{})}
+	manager["http_filters"] = append(limit, extension("router", "filters.http.router.v3.Router", tree{}))
 	manager["local_reply_config"] = tree{"mappers": []tree{}}
 	return manager
 }
 
-// guardFilters returns the filters for writes. render.Inbound refers to their names.
-func guardFilters() []tree {
-	return []tree{
-		// The guard decides when the request is complete. Otherwise the caller could delay the write by sending slowly.
-		extension("pentad.buffer", "filters.http.buffer.v3.Buffer", tree{"max_request_bytes": maxWrite}),
+// shedFilter returns the filter that lets each request wait for the sidecar's limit. Without a sidecar, requests pass.
+func shedFilter() tree {
+	var headers []tree
+	for _, name := range []string{":method", ":path", "content-type", "upgrade", "x-pentad-importance"} {
+		headers = append(headers, tree{"exact": name})
+	}
+	return extension("pentad.shed", "filters.http.ext_proc.v3.ExternalProcessor", tree{
+		"grpc_service":       tree{"envoy_grpc": tree{"cluster_name": shedCluster}, "initial_metadata": []tree{{"key": "pentad-shed", "value": "true"}}},
+		"failure_mode_allow": true,
+		// A request waits for up to 0.5 s. With the default of 0.2 s, it would then pass in spite of the limit.
+		"message_timeout":     "0.6s",
+		"processing_mode":     tree{"request_header_mode": "SEND", "response_header_mode": "SEND"},
+		"response_attributes": []string{"response.code_details"},
+		"forward_rules":       tree{"allowed_headers": tree{"patterns": headers}},
+		"mutation_rules":      tree{"allow_envoy": true}, // refusals have x-envoy-ratelimited
+	})
+}
+
+// guardFilters returns the filters of a guarded listener. render.Inbound refers to the names of the filters for writes.
+func guardFilters(limit []tree) []tree {
+	// The guard decides when the request is complete. Otherwise the caller could delay the write by sending slowly.
+	buffer := extension("pentad.buffer", "filters.http.buffer.v3.Buffer", tree{"max_request_bytes": maxWrite})
+	// The limit comes before the guard, so that a write that waits uses none of its time, and delays no freeze.
+	return slices.Concat([]tree{buffer}, limit, []tree{
 		// It fails open, so that the answer to an admitted write arrives if the sidecar dies. The next filter refuses the other writes.
 		extension("pentad.guard", "filters.http.ext_proc.v3.ExternalProcessor", tree{
 			"grpc_service": tree{"envoy_grpc": tree{"cluster_name": guardCluster}}, "failure_mode_allow": true, "message_timeout": "1s",
@@ -172,7 +206,7 @@ func guardFilters() []tree {
 			}}),
 			extension("codec", "filters.http.upstream_codec.v3.UpstreamCodec", tree{}),
 		}}),
-	}
+	})
 }
 
 // unanswered replaces the 403 for writes on which the sidecar has not decided. With 503, callers' proxies avoid this instance.

@@ -38,7 +38,9 @@ func NetworkGateway(c NetworkGatewayConfig) (text []byte, secrets map[string][]b
 	if err := utilerrors.NewAggregate([]error{c.Config.Validate(), errs.ToAggregate()}); err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
-	return encodeAll(envoy.gatewayFile("network-gateway", listener), envoy.secrets())
+	file := envoy.gatewayFile("network-gateway", listener)
+	delete(file, "cluster_manager") // it reports no load, because its callers have counted the calls
+	return encodeAll(file, envoy.secrets())
 }
 
 func validateRanges(path *field.Path, ranges []string) (errs field.ErrorList) {

@@ -27,7 +27,7 @@ func cellName(service string, p *modelpb.Port, cell string) string {
 
 // inCell returns the part of a service in a cell. Of the policy, only the split and the access rules choose endpoints there.
 func inCell(s *catalog.Service, cell *catalog.Cell) *catalog.Service {
-	part := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters}
+	part := &catalog.Service{Name: s.Name, Ports: s.Ports, Clusters: cell.Clusters, Cutovers: s.Cutovers}
 	if s.Policy != nil {
 		part.Policy = &v1alpha1.ServicePolicySpec{Split: s.Policy.Split, Access: s.Policy.Access}
 	}
@@ -55,7 +55,7 @@ func renderCell(s *catalog.Service, cell *catalog.Cell, v View, b *builder) cell
 // that have not changed.
 func cellAssignments(before rendering, s *catalog.Service, v View) ([]cellRendering, []Resource, error) {
 	var was []cellRendering
-	if before.service != nil && portsAlike(before.service, s) && policiesAlike(before.service, s) {
+	if before.service != nil && portsAlike(before.service, s) && policiesAlike(before.service, s) && slices.Equal(before.service.Cutovers, s.Cutovers) {
 		was = before.cells
 	}
 	if slices.EqualFunc(was, s.Units.Cells, func(c cellRendering, cell *catalog.Cell) bool { return c.cell == cell }) &&

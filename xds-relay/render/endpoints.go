@@ -42,40 +42,41 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 	return encode(TypeEndpoint, name, assignment)
 }
 
-// localities returns the endpoints of a tier's share that have the given state. There is one locality for each cluster and weight
-// of endpoints. A cluster in another network is one locality, with its gateways and the weight of all its endpoints.
+// localities returns the endpoints of a tier's share that have the given state. There is one locality for each cluster, side of a
+// cutover, and weight of endpoints. A cluster in another network is one locality, with its gateways and the weight of all its endpoints.
 func (v View) localities(share tiers.Share, priority uint32, state modelpb.EndpointState, to destination) []*endpointv3.LocalityLbEndpoints {
 	whole := share.Usable(state)
 	var out []*endpointv3.LocalityLbEndpoints
 	for _, m := range share.Clusters {
-		byWeight := map[uint32]*endpointv3.LocalityLbEndpoints{}
-		capacity := map[uint32]float64{}
+		byGroup := map[group]*endpointv3.LocalityLbEndpoints{}
+		capacity := map[group]float64{}
 		for _, e := range m.Endpoints {
 			if e.State != state {
 				continue
 			}
 			own := m.Capacity(e)
 			if len(m.Gateways) > 0 {
-				e.Weight = 1 // the gateways apply it
+				e.Weight, e.Side = 1, catalog.Outside // the gateways apply them
 			}
-			l := byWeight[e.Weight]
+			g := group{e.Weight, e.Side}
+			l := byGroup[g]
 			if l == nil {
 				l = &endpointv3.LocalityLbEndpoints{
-					Locality:    &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m.Name, e.Weight) + v.tlsMark},
+					Locality:    &corev3.Locality{Region: m.Region, Zone: m.Center, SubZone: subZone(m, e) + v.tlsMark},
 					Priority:    priority,
 					LbEndpoints: v.gateways(m, to),
 				}
-				byWeight[e.Weight] = l
+				byGroup[g] = l
 				out = append(out, l)
 			}
 			if len(m.Gateways) == 0 {
 				l.LbEndpoints = append(l.LbEndpoints, lbEndpoint(e))
 			}
-			capacity[e.Weight] += own
+			capacity[g] += own
 		}
-		for weight, l := range byWeight {
+		for g, l := range byGroup {
 			// The conversions keep the compiler from fusing the operations. Otherwise other processors would round differently.
-			part := float64(share.Load*wholeLoad) * float64(capacity[weight]/whole)
+			part := float64(share.Load*wholeLoad) * float64(capacity[g]/whole)
 			l.LoadBalancingWeight = wrapperspb.UInt32(max(1, uint32(part+0.5)))
 		}
 	}
@@ -85,14 +86,28 @@ func (v View) localities(share tiers.Share, priority uint32, state modelpb.Endpo
 	return out
 }
 
-// subZone names the part of a cluster that contains the endpoints of one weight, since gRPC ignores weights within a locality. The
-// name depends only on the endpoint's own weight. So nothing else moves an endpoint to another locality, which would make gRPC open
-// a new connection.
-func subZone(cluster string, weight uint32) string {
-	if weight == 1 {
-		return cluster
+// group identifies the endpoints of a cluster that get equal parts of the calls. gRPC ignores weights within a locality, so each group is a
+// locality.
+type group struct {
+	weight uint32
+	side   catalog.Side
+}
+
+// subZone names the group of an endpoint, such as hz-a-vm/in:legacy/w3. The name doesn't depend on health or on the percent of a cutover,
+// because gRPC opens a new connection if an endpoint moves to another locality. It does the same after each update if a name occurs in two
+// priorities, so the lost part of a cluster has its own name.
+func subZone(m *tiers.Cluster, e catalog.Endpoint) string {
+	name := m.Name
+	if m.LostPart {
+		name += "/lost"
 	}
-	return cluster + "/w" + strconv.FormatUint(uint64(weight), 10)
+	if registry := m.Registry(e); registry != "" {
+		name += "/in:" + registry
+	}
+	if e.Weight != 1 {
+		name += "/w" + strconv.FormatUint(uint64(e.Weight), 10)
+	}
+	return name
 }
 
 func lbEndpoint(e catalog.Endpoint) *endpointv3.LbEndpoint {

@@ -104,7 +104,7 @@ func (f *refiner) gammaRule(base *routev3.Route, r catalog.Rule, lane string) ([
 	if f.service.Policy != nil {
 		own.Retries = f.service.Policy.Retries
 	}
-	routes, err := f.apply(base, destination{f.service.Name, f.port, ""}, "", own)
+	routes, err := f.apply(base, []weightedPlace{{destination: destination{f.service.Name, f.port, ""}}}, "", own)
 	if change := cmp.Or(r.GetRedirect().GetPath(), r.GetRewrite().GetPath()); change != nil && f.view.Class == ClassEnvoy {
 		for _, route := range routes {
 			changePath(route, change)

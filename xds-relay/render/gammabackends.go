@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/tiers"
 )
 
@@ -69,7 +70,7 @@ func (f *refiner) backend(service string, number uint32) *refiner {
 	return &refiner{view: f.view, service: b.service, port: port, pools: b.pools}
 }
 
-// asBackend returns the clusters of a port for the calls that name a lane, or none. Only the centers come from its policy.
+// asBackend returns the clusters of a port for the calls that name a lane, or none. Only the centers come from its policy or shift.
 func (f *refiner) asBackend(lane string) []*routev3.WeightedCluster_ClusterWeight {
 	to := destination{f.service.Name, f.port, ""}
 	if own := (pool{Choice: tiers.Choice{Lane: lane}}); lane != "" && f.reach(own, to) != tiers.ReachNone {
@@ -78,10 +79,33 @@ func (f *refiner) asBackend(lane string) []*routev3.WeightedCluster_ClusterWeigh
 	return f.targets(to, rule{weights: f.view.ruleOf(f.service, v1alpha1.Route{}).weights})
 }
 
+// steeredBackends returns the refiners of the ports that the rules of this port name, if a shift steers their service.
+func (f *refiner) steeredBackends() (all []*refiner) {
+	if f.service.Routes == nil {
+		return nil
+	}
+	for _, r := range f.service.Routes.Rules[f.port.GetName()] {
+		for _, b := range r.GetBackends() {
+			to := f.backend(b.GetService(), b.GetPort())
+			if to != nil && to.service.Shift != nil && !slices.ContainsFunc(all, func(o *refiner) bool { return o.service == to.service && o.port == to.port }) {
+				all = append(all, to)
+			}
+		}
+	}
+	return all
+}
+
+// maxWeights keeps the sum of the weights of a route below 2^31.
+const maxWeights = 2_000_000_000
+
 // gammaTargets divides the calls of a rule among clusters. The part of an invalid backend goes to the cluster nowhere. hashHeader is the first
 // one that a backend's policy has.
 func (f *refiner) gammaTargets(r catalog.Rule, lane string) (all []*routev3.WeightedCluster_ClusterWeight, hashHeader string, err error) {
-	const scale = 100 // keeps the rounding of a center's part small, and the sum of all weights below 2^31
+	var sum uint32
+	for _, b := range r.GetBackends() {
+		sum += b.GetWeight()
+	}
+	factor := min(model.WholeShare, maxWeights/max(1, sum)) // keeps the rounding of a center's part small
 	var invalid uint32
 	for _, b := range r.GetBackends() {
 		to := f.backend(b.GetService(), b.GetPort())
@@ -92,13 +116,9 @@ func (f *refiner) gammaTargets(r catalog.Rule, lane string) (all []*routev3.Weig
 		if hashHeader == "" && to.service.Policy != nil {
 			hashHeader = to.service.Policy.HashHeader
 		}
-		targets, sum := to.asBackend(lane), uint64(0)
-		share := func(t *routev3.WeightedCluster_ClusterWeight) uint64 { return uint64(max(1, t.GetWeight().GetValue())) }
+		targets := to.asBackend(lane)
+		scale(targets, uint64(factor*b.GetWeight()))
 		for _, t := range targets {
-			sum += share(t)
-		}
-		for _, t := range targets {
-			t.Weight = wrapperspb.UInt32(uint32(max(1, scale*uint64(b.GetWeight())*share(t)/sum)))
 			if f.view.Class == ClassEnvoy {
 				t.RequestHeadersToAdd, t.RequestHeadersToRemove = addedHeaders(b.GetRequestHeaders()), b.GetRequestHeaders().GetRemove()
 				t.ResponseHeadersToAdd, t.ResponseHeadersToRemove = addedHeaders(b.GetResponseHeaders()), b.GetResponseHeaders().GetRemove()
@@ -109,7 +129,7 @@ func (f *refiner) gammaTargets(r catalog.Rule, lane string) (all []*routev3.Weig
 	if invalid == 0 || len(all) == 0 {
 		return all, hashHeader, nil
 	}
-	failing := &routev3.WeightedCluster_ClusterWeight{Name: nowhere, Weight: wrapperspb.UInt32(scale * invalid)}
+	failing := &routev3.WeightedCluster_ClusterWeight{Name: nowhere, Weight: wrapperspb.UInt32(factor * invalid)}
 	if f.view.Class == ClassGRPC { // otherwise calls that wait for a ready endpoint would wait for ever
 		failing.TypedPerFilterConfig = map[string]*anypb.Any{}
 		failing.TypedPerFilterConfig[filterFault], err = unavailable()

@@ -21,10 +21,13 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	}
 	mirror := inRoutes("mirror", func(r v1alpha1.Route) bool { return r.Mirror != nil })
 	splits := len(policy.Split) > 1 || len(policy.Weights) > 1 || slices.ContainsFunc(policy.Routes, func(r v1alpha1.Route) bool { return len(r.Split) > 1 })
+	raisesImportance := policy.Importance > v1alpha1.MostImportant ||
+		slices.ContainsFunc(policy.Routes, func(r v1alpha1.Route) bool { return r.Importance > v1alpha1.MostImportant })
 	// MOSN, Dubbo and TCP get only the usual cluster of a port, whose endpoints follow the split.
 	unrouted := []string{
 		when(len(policy.Weights) > 0, "weights"), when(len(policy.Routes) > 0, "routes"), when(policy.HashHeader != "", "hashHeader"),
-		when(policy.Retries != nil, "retries"), when(policy.Outliers != nil, "outliers"),
+		when(policy.Retries != nil, "retries"), when(policy.Outliers != nil, "outliers"), when(policy.Importance != 0, "importance"),
+		when(policy.Capacity != nil, "the weights and drops of TrafficShifts"),
 	}
 	evenly := when(len(policy.Split) > 1, "divides calls evenly among the instances of all subsets with a weight above 0")
 	var all []string
@@ -43,6 +46,7 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	add(ClassGRPC.String(),
 		ignores(mirror, when(limits.Connections > 0, "limits.connections"), when(limits.CallsPerSecond > 0, "limits.callsPerSecond")),
 		when(mostRetries(policy) > 1 || hasRetries(policy) && limits.RetryPercent > 0, "has no budget of retries, so it repeats a call at most once"),
+		when(raisesImportance, "drops calls by their importance, but can't write it into their header for guards"),
 		when(policy.HashHeader != "", "ignores hashHeader in Node and in the C core 1.51"),
 		when(policy.HashHeader != "" && splits, "chooses subset and center for each call, and only the instance by hashHeader"))
 	add(ClassGateway.String(), ignores(inRoutes("mirror.service", func(r v1alpha1.Route) bool { return r.Mirror != nil && r.Mirror.Service != "" })))

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,8 +43,8 @@ func public(s *catalog.Service) (_ *catalog.Service, refused string) {
 // gatewayRoutes changes the routes of a port, which suit gRPC clients, for a gateway.
 func gatewayRoutes(config *routev3.RouteConfiguration, s *catalog.Service, p *modelpb.Port) error {
 	host := config.GetVirtualHosts()[0]
-	// The names of cells and units are internal.
-	config.ResponseHeadersToRemove = []string{HeaderCell, "x-pentad-unit", "x-pentad-unitization", "x-pentad-since"}
+	// The names of cells and units are internal, and so is the load of instances.
+	config.ResponseHeadersToRemove = []string{HeaderCell, "x-pentad-unit", "x-pentad-unitization", "x-pentad-since", headerLoadMetrics}
 	if err := envoyRoutes(host, s, p); err != nil || s.Units == nil {
 		return err
 	}
@@ -65,14 +66,16 @@ func followGuards(config *routev3.RouteConfiguration) error {
 			continue
 		}
 		// gatewayretry.lua appends the cell to the route's name. A request that was split goes to the usual instances there.
-		r.Name = config.GetName()
-		owner := &groupv3.PriorityGroup{Name: "owner"}
-		if cluster := action.GetCluster(); cluster != "" {
-			r.Name = cluster[:strings.LastIndexByte(cluster, '/')]
-			owner.Clusters = []*groupv3.ClusterWeight{{ClusterName: cluster, Weight: wrapperspb.UInt32(1)}}
+		owner, pools := &groupv3.PriorityGroup{Name: "owner"}, map[string]bool{}
+		for _, c := range targetsOf(action) {
+			owner.Clusters = append(owner.Clusters, &groupv3.ClusterWeight{ClusterName: c.GetName(), Weight: cmp.Or(c.GetWeight(), wrapperspb.UInt32(1))})
+			if at := strings.LastIndexByte(c.GetName(), '/'); at >= 0 { // a cluster that drops calls is in no cell
+				r.Name = c.GetName()[:at]
+				pools[r.Name] = true
+			}
 		}
-		for _, c := range action.GetWeightedClusters().GetClusters() {
-			owner.Clusters = append(owner.Clusters, &groupv3.ClusterWeight{ClusterName: c.GetName(), Weight: c.GetWeight()})
+		if len(pools) != 1 {
+			r.Name = config.GetName()
 		}
 		specifier := &groupv3.PriorityGroupClusterSpecifier{OverrideMetadataNamespace: retryNamespace, PriorityGroups: []*groupv3.PriorityGroup{owner}}
 		if sticky := action.GetWeightedClusters().GetUseHashPolicy(); sticky != nil {

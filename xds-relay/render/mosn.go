@@ -27,8 +27,10 @@ func nearestTier(arranged [][]tiers.Share, state modelpb.EndpointState) []*endpo
 	if len(arranged) == 0 {
 		return nil
 	}
+	divided := arranged[0][0].HasCutover()
 	var all []*endpointv3.LbEndpoint
 	var capacities []float64
+	var sides []catalog.Side
 	for _, m := range arranged[0][0].Clusters {
 		for _, e := range m.Endpoints {
 			if e.State != state {
@@ -39,7 +41,13 @@ func nearestTier(arranged [][]tiers.Share, state modelpb.EndpointState) []*endpo
 				one.GetEndpoint().GetAddress().GetSocketAddress().Address = "[" + e.Address.String() + "]"
 			}
 			all, capacities = append(all, one), append(capacities, m.Capacity(e))
+			if divided {
+				sides = append(sides, e.Side)
+			}
 		}
+	}
+	if slices.ContainsFunc(sides, func(s catalog.Side) bool { return s != sides[0] }) {
+		return []*endpointv3.LocalityLbEndpoints{{LbEndpoints: weighSides(all, sides, capacities)}}
 	}
 	largest := slices.Max(capacities)
 	for i, one := range all {
@@ -48,10 +56,26 @@ func nearestTier(arranged [][]tiers.Share, state modelpb.EndpointState) []*endpo
 	return []*endpointv3.LocalityLbEndpoints{{LbEndpoints: all}}
 }
 
+// weighSides sets the weights of endpoints on several sides of a cutover. It rounds up the sum of each side, not each weight, and omits
+// endpoints whose weight is then 0. With a weight of at least 1 each, a hundred new instances beside one old instance would get 44 % of
+// the calls, however low the percent is.
+func weighSides(all []*endpointv3.LbEndpoint, sides []catalog.Side, capacities []float64) (weighed []*endpointv3.LbEndpoint) {
+	largest, owed := slices.Max(capacities), map[catalog.Side]float64{}
+	for i, one := range all {
+		owed[sides[i]] += mosnMaxWeight * capacities[i] / largest
+		if weight := min(mosnMaxWeight, math.Ceil(owed[sides[i]]-1e-6)); weight > 0 {
+			owed[sides[i]] -= weight
+			one.LoadBalancingWeight = wrapperspb.UInt32(uint32(weight))
+			weighed = append(weighed, one)
+		}
+	}
+	return weighed
+}
+
 // balancing returns how data planes choose among the endpoints of a service. In MOSN, only LEAST_REQUEST uses weights. But it prefers
-// endpoints that refuse connections, because they have no requests. So only services with different weights get it.
+// endpoints that refuse connections, because they have no requests. So only services with different weights or a cutover get it.
 func (v View) balancing(s *catalog.Service) clusterv3.Cluster_LbPolicy {
-	if v.Class == ClassMOSN && (weighted(s.Clusters) ||
+	if v.Class == ClassMOSN && (len(s.Cutovers) > 0 || weighted(s.Clusters) ||
 		slices.ContainsFunc(unitCells(s), func(c *catalog.Cell) bool { return weighted(c.Clusters) })) {
 		return clusterv3.Cluster_LEAST_REQUEST
 	}

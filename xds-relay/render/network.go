@@ -53,7 +53,9 @@ func proxyFilters(routing *routerv3.Router) ([]*hcmv3.HttpFilter, error) {
 		changes = append(changes, &mutationv3.HeaderMutation{Action: &mutationv3.HeaderMutation_Remove{Remove: header}},
 			addHeader(header, "%UPSTREAM_METADATA("+sinceKey+":"+header+")%", overwrite)) // Envoy adds no empty value
 	}
-	naming, namingErr := filter("pentad.destination", &headersv3.HeaderMutation{Mutations: &headersv3.Mutations{RequestMutations: changes}})
+	naming, namingErr := filter("pentad.destination", &headersv3.HeaderMutation{Mutations: &headersv3.Mutations{
+		RequestMutations: changes, ResponseMutations: measureLatency(),
+	}})
 	codec, codecErr := filter("envoy.filters.http.upstream_codec", &codecv3.UpstreamCodec{})
 	first, firstErr := policyFilters()
 	if err := errors.Join(namingErr, codecErr, firstErr); err != nil {
@@ -70,7 +72,7 @@ func onlyIn(cluster string, s *catalog.Service) *catalog.Service {
 	own := func(all []catalog.ClusterEndpoints) []catalog.ClusterEndpoints {
 		return slices.DeleteFunc(slices.Clone(all), func(c catalog.ClusterEndpoints) bool { return c.Cluster != cluster || len(c.Gateways) == 0 })
 	}
-	part := &catalog.Service{Name: s.Name, Details: s.Details, Clusters: own(s.Clusters)}
+	part := &catalog.Service{Name: s.Name, Details: s.Details, Clusters: own(s.Clusters), Cutovers: s.Cutovers}
 	if len(part.Clusters) == 0 {
 		return part
 	}

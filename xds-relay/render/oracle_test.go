@@ -58,15 +58,21 @@ func unresolved(resources []Resource) string {
 		if r.Type != TypeRoute {
 			continue
 		}
+		var names []string
 		for _, host := range message[*routev3.RouteConfiguration](r).GetVirtualHosts() {
 			for _, route := range host.GetRoutes() {
-				c := route.GetRoute().GetCluster()
-				if !slices.Contains(Clusters(r.Type, r.Body), c) {
-					return fmt.Sprintf("Clusters doesn't return %q, which route %q names", c, r.Name)
+				for _, c := range targetsOf(route.GetRoute()) {
+					names = append(names, c.GetName())
 				}
-				if !have[Name{TypeCluster, c}] || !have[Name{TypeEndpoint, c}] {
-					return fmt.Sprintf("route %q names %q without its cluster and endpoints", r.Name, c)
-				}
+			}
+		}
+		listed := Clusters(r.Type, r.Body)
+		for _, c := range names {
+			if !slices.Contains(listed, c) {
+				return fmt.Sprintf("Clusters doesn't return %q, which route %q names", c, r.Name)
+			}
+			if !have[Name{TypeCluster, c}] || !have[Name{TypeEndpoint, c}] {
+				return fmt.Sprintf("route %q names %q without its cluster and endpoints", r.Name, c)
 			}
 		}
 	}

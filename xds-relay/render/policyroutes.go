@@ -39,7 +39,7 @@ type rule struct {
 // rulesOf returns the rules for the HTTP and gRPC calls to a service, in their order. The last one matches all calls.
 func (v View) rulesOf(s *catalog.Service) (all []rule) {
 	if s.Policy == nil {
-		return []rule{{}}
+		return []rule{v.ruleOf(s, v1alpha1.Route{})}
 	}
 	for _, r := range append(slices.Clone(s.Policy.Routes), v1alpha1.Route{}) {
 		if v.hasUnits(s) && r.Match.Path != nil && r.Match.Path.Regex != "" {
@@ -52,14 +52,14 @@ func (v View) rulesOf(s *catalog.Service) (all []rule) {
 	return all
 }
 
-// ruleOf adds the settings of a service's policy to a route.
+// ruleOf adds the settings of a service's policy and shift to a route.
 func (v View) ruleOf(s *catalog.Service, r v1alpha1.Route) rule {
 	out := rule{Route: r}
 	if s.Policy != nil {
 		out.Retries, out.otherwise, out.hashHeader = cmp.Or(r.Retries, s.Policy.Retries), s.Policy.Split, s.Policy.HashHeader
-		if !v.hasUnits(s) {
-			out.weights = s.Policy.Weights
-		}
+	}
+	if !v.hasUnits(s) {
+		out.weights = s.Weights(v.Center)
 	}
 	return out
 }
@@ -72,13 +72,15 @@ type refiner struct {
 	pools   pools
 	// retries is Envoy's retry policy for a service that declares no retries. It is nil for gRPC clients.
 	retries *routev3.RetryPolicy
+	// importances has the importance of the refined routes whose rule declares one.
+	importances map[*routev3.Route]int32
 	// reduced says what was left out, because there would be too many routes.
 	reduced string
 }
 
 // refine returns routes with lanes and rules. If these are too many, it leaves out the lanes, and then the rules.
 func (f *refiner) refine(routes []*routev3.Route, rules []rule) ([]*routev3.Route, error) {
-	if f.service.Policy == nil && len(f.pools.lanes) == 0 && len(rules) == 1 && rules[0].edit == nil {
+	if f.service.Policy == nil && len(f.pools.lanes) == 0 && len(rules) == 1 && rules[0].edit == nil && rules[0].weights == nil {
 		return routes, nil
 	}
 	out, err := f.refineAll(routes, f.pools.lanes, rules)
@@ -98,17 +100,25 @@ var errTooManyRoutes = errors.New("too many routes")
 func (f *refiner) refineAll(routes []*routev3.Route, lanes []string, rules []rule) (out []*routev3.Route, _ error) {
 	places, lanes := f.view.places(f.service, f.port), append(slices.Clone(lanes), "")
 	for _, base := range routes {
-		at := slices.IndexFunc(places, func(p place) bool { return pool{}.cluster(p.destination) == base.GetRoute().GetCluster() })
-		if at < 0 || refuses(base) {
+		var chosen []weightedPlace
+		for _, t := range targetsOf(base.GetRoute()) {
+			if at := slices.IndexFunc(places, func(p place) bool { return pool{}.cluster(p.destination) == t.GetName() }); at >= 0 {
+				chosen = append(chosen, weightedPlace{places[at].destination, t.GetWeight().GetValue()})
+			}
+		}
+		if len(chosen) == 0 || refuses(base) {
 			out = append(out, base)
 			continue
 		}
 		for _, lane := range lanes {
-			if lane != "" && f.reach(pool{Choice: tiers.Choice{Lane: lane}}, places[at].destination) == tiers.ReachNone {
+			withLane := slices.DeleteFunc(slices.Clone(chosen), func(p weightedPlace) bool {
+				return lane != "" && f.reach(pool{Choice: tiers.Choice{Lane: lane}}, p.destination) == tiers.ReachNone
+			})
+			if len(withLane) == 0 {
 				continue
 			}
 			for _, r := range rules {
-				refined, err := f.apply(base, places[at].destination, lane, r)
+				refined, err := f.apply(base, withLane, lane, r)
 				if err != nil {
 					return nil, err
 				}
@@ -121,16 +131,33 @@ func (f *refiner) refineAll(routes []*routev3.Route, lanes []string, rules []rul
 	return out, nil
 }
 
+// weightedPlace is a place to which a base route sends calls. The route has several only if a shift weighs the active cells of a unit.
+type weightedPlace struct {
+	destination
+	weight uint32
+}
+
+// cellScale keeps the rounding of a subset's part within a weighted cell small.
+const cellScale = 1000
+
 // apply returns the routes for the calls of a base route that name a lane and match a rule. The lane is empty for all other calls.
-func (f *refiner) apply(base *routev3.Route, to destination, lane string, r rule) (all []*routev3.Route, err error) {
+func (f *refiner) apply(base *routev3.Route, places []weightedPlace, lane string, r rule) (all []*routev3.Route, err error) {
 	route := proto.CloneOf(base)
-	action := route.GetRoute()
-	targets := []*routev3.WeightedCluster_ClusterWeight{{Name: pool{Choice: tiers.Choice{Lane: lane}}.cluster(to)}}
+	action, to := route.GetRoute(), places[0].destination
+	var targets []*routev3.WeightedCluster_ClusterWeight
+	for _, at := range places {
+		here := []*routev3.WeightedCluster_ClusterWeight{{Name: pool{Choice: tiers.Choice{Lane: lane}}.cluster(at.destination)}}
+		if lane == "" {
+			here = f.targets(at.destination, r)
+		}
+		if len(places) > 1 {
+			scale(here, cellScale*uint64(at.weight))
+		}
+		targets = append(targets, here...)
+	}
 	if lane != "" {
 		r.Mirror = nil
 		r.Match.Headers = append(slices.Clone(r.Match.Headers), v1alpha1.ValueMatch{Name: v1alpha1.HeaderLane, Exact: lane})
-	} else {
-		targets = f.targets(to, r)
 	}
 	f.view.sendTo(action, targets, r.hashHeader)
 	if r.Timeout != nil {
@@ -146,7 +173,9 @@ func (f *refiner) apply(base *routev3.Route, to destination, lane string, r rule
 	}
 	for _, match := range f.view.narrow(base.GetMatch(), r.Match) {
 		all = append(all, proto.CloneOf(route))
-		all[len(all)-1].Match = match
+		if all[len(all)-1].Match = match; r.Importance != 0 {
+			f.importances[all[len(all)-1]] = r.Importance
+		}
 	}
 	return all, err
 }
@@ -163,32 +192,80 @@ func (f *refiner) reach(p pool, to destination) tiers.Reach {
 func (f *refiner) targets(to destination, r rule) (all []*routev3.WeightedCluster_ClusterWeight) {
 	reach := func(c tiers.Choice) tiers.Reach { return f.reach(pool{Choice: c}, to) }
 	for _, part := range tiers.Divide(reach, r.weights, r.Split, r.otherwise) {
-		all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: pool{Choice: part.Choice}.cluster(to), Weight: wrapperspb.UInt32(part.Weight)})
+		all = append(all, weightedCluster(pool{Choice: part.Choice}.cluster(to), part.Weight))
 	}
 	return all
 }
 
-// nameInAdvance adds a route that takes no calls, but names every pool of the policy. grpc-go uses new routes before its balancer knows their
-// clusters, and fails the calls in between. With this route, changes of weights and of instances name nothing new (rule 23).
+// noMethod is the path of the route that names clusters in advance. No service has it.
+const noMethod = "/pentad.None/None"
+
+// nameInAdvance adds a route that takes no calls, but names every cluster of the policy and of shifts. grpc-go uses new routes before its
+// balancer knows their clusters, and fails the calls in between. With this route, changes of weights, drops and instances name nothing new
+// (rule 23).
 func (f *refiner) nameInAdvance(host *routev3.VirtualHost) error {
-	pools := f.view.policyPools(f.service)
-	if len(pools) == 0 || len(host.GetRoutes()) == 1 && refuses(host.GetRoutes()[0]) {
+	names := f.possibleClusters()
+	for _, b := range f.steeredBackends() {
+		if portName(b.service.Name, b.port) != portName(f.service.Name, f.port) {
+			names = append(names, b.possibleClusters()...)
+		}
+	}
+	if len(names) == 0 || len(host.GetRoutes()) == 1 && refuses(host.GetRoutes()[0]) {
 		return nil
 	}
 	var all []*routev3.WeightedCluster_ClusterWeight
-	for _, at := range f.view.places(f.service, f.port) {
-		for _, p := range append([]pool{{}}, pools...) {
-			all = append(all, &routev3.WeightedCluster_ClusterWeight{Name: p.cluster(at.destination), Weight: wrapperspb.UInt32(1)})
-		}
+	for _, name := range names {
+		all = append(all, weightedCluster(name, 1))
 	}
 	action := &routev3.RouteAction{}
 	f.view.sendTo(action, all, "")
 	abort, err := refusal()
 	host.Routes = slices.Insert(host.Routes, 0, &routev3.Route{
-		Match:  &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Path{Path: "/pentad.None/None"}},
+		Match:  &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Path{Path: noMethod}},
 		Action: &routev3.Route_Route{Route: action}, TypedPerFilterConfig: map[string]*anypb.Any{filterFault: abort},
 	})
 	return err
+}
+
+// possibleClusters returns the clusters among which policy and shift may divide the calls to the port. It returns nil if they divide nothing.
+func (f *refiner) possibleClusters() (names []string) {
+	pools := f.view.policyPools(f.service)
+	if len(pools) == 0 && !f.view.follows(f.service) {
+		return nil
+	}
+	for _, at := range f.view.places(f.service, f.port) {
+		for _, p := range append([]pool{{}}, pools...) {
+			names = append(names, p.cluster(at.destination))
+		}
+	}
+	for _, importance := range f.view.droppable(f.service) {
+		names = append(names, shedName(portName(f.service.Name, f.port), importance))
+	}
+	return names
+}
+
+func weightedCluster(name string, weight uint32) *routev3.WeightedCluster_ClusterWeight {
+	return &routev3.WeightedCluster_ClusterWeight{Name: name, Weight: wrapperspb.UInt32(weight)}
+}
+
+// targetsOf returns the clusters of an action. An only cluster has no weight.
+func targetsOf(action *routev3.RouteAction) []*routev3.WeightedCluster_ClusterWeight {
+	if name := action.GetCluster(); name != "" {
+		return []*routev3.WeightedCluster_ClusterWeight{{Name: name}}
+	}
+	return action.GetWeightedClusters().GetClusters()
+}
+
+// scale changes the weights of targets in proportion, so that their sum is about total. Each keeps at least 1.
+func scale(targets []*routev3.WeightedCluster_ClusterWeight, total uint64) {
+	weight := func(t *routev3.WeightedCluster_ClusterWeight) uint64 { return uint64(max(1, t.GetWeight().GetValue())) }
+	var sum uint64
+	for _, t := range targets {
+		sum += weight(t)
+	}
+	for _, t := range targets {
+		t.Weight = wrapperspb.UInt32(uint32(max(1, total*weight(t)/sum)))
+	}
 }
 
 // sendTo sets the clusters of an action. Calls with the same value of hashHeader get the same endpoint, and in Envoy the same cluster.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -93,7 +94,7 @@ func renderPools(s *catalog.Service, v View) (pools, []Resource, error) {
 		out.all = append(out.all, pool{Choice: tiers.Choice{Lane: lane}})
 	}
 	outliers := s.Policy != nil && s.Policy.Outliers != nil
-	if len(out.all) == 0 && !outliers {
+	if len(out.all) == 0 && !outliers && !v.follows(s) {
 		return out, nil, nil
 	}
 	out.states = map[string]poolState{}
@@ -105,6 +106,10 @@ func renderPools(s *catalog.Service, v View) (pools, []Resource, error) {
 				from.Gateways = from.Gateways && !p.mirror
 				chosen := from.Chosen(at.service, port.GetName(), p.Choice)
 				state := poolState{reach: from.Reach(chosen)}
+				if p.Center != "" && !exportsIn(s, p.Center) {
+					// Routes leave this pool out. But a data plane may get its endpoints before those routes, so it must not be empty.
+					chosen = from.Chosen(at.service, port.GetName(), tiers.Choice{Labels: p.Labels})
+				}
 				if outliers {
 					state.ejectable = ejectable(from.Arrange(chosen))
 				}
@@ -113,6 +118,7 @@ func renderPools(s *catalog.Service, v View) (pools, []Resource, error) {
 				}
 			}
 		}
+		v.shedAssignments(s, port, &b)
 	}
 	resources, err := b.done(s)
 	return out, resources, err
@@ -135,14 +141,14 @@ func (v View) places(s *catalog.Service, port *modelpb.Port) (all []place) {
 	return all
 }
 
-// policyPools returns the pools that the routes for a service's policy may name.
+// policyPools returns the pools that the routes for a service's policy and shift may name.
 func (v View) policyPools(s *catalog.Service) []pool {
-	if s.Policy == nil || v.Class == ClassMOSN {
+	if s.Policy == nil && s.Shift == nil || v.Class == ClassMOSN {
 		return nil
 	}
-	byName := map[string]pool{}
-	subsets := slices.Clone(s.Policy.Split)
-	for _, r := range s.Policy.Routes {
+	policy, byName := cmp.Or(s.Policy, &v1alpha1.ServicePolicySpec{}), map[string]pool{}
+	subsets := slices.Clone(policy.Split)
+	for _, r := range policy.Routes {
 		subsets = append(subsets, r.Split...)
 		if r.Mirror != nil && r.Mirror.Lane != "" && v.Class.isEnvoy() {
 			p := pool{tiers.Choice{Lane: r.Mirror.Lane}, true}
@@ -152,14 +158,17 @@ func (v View) policyPools(s *catalog.Service) []pool {
 	// Those with the weight 0 have clusters too, so a change of weights changes only routes.
 	centers := []string{""}
 	if !v.hasUnits(s) {
-		centers = slices.AppendSeq(centers, maps.Keys(s.Policy.Weights))
+		centers = append(centers, v.shiftCenters(s)...)
+		for center := range policy.Weights {
+			if exportsIn(s, center) {
+				centers = append(centers, center)
+			}
+		}
 	}
 	for _, subset := range append(subsets, v1alpha1.Subset{}) {
 		for _, center := range centers {
 			p := pool{Choice: tiers.Choice{Labels: subset.Selector(), Center: center}}
-			if center == "" || exportsIn(s, center) {
-				byName[p.suffix()] = p
-			}
+			byName[p.suffix()] = p
 		}
 	}
 	delete(byName, "")

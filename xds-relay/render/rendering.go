@@ -83,10 +83,10 @@ func likenessOf(before, now rendering, v View) likeness {
 	balanced := v.balancing(before.service) == v.balancing(s)
 	return likeness{
 		listeners: ports,
-		clusters: shape && balanced && slices.EqualFunc(unitCells(before.service), unitCells(s), func(a, b *catalog.Cell) bool {
+		clusters: shape && balanced && v.follows(before.service) == v.follows(s) && slices.EqualFunc(unitCells(before.service), unitCells(s), func(a, b *catalog.Cell) bool {
 			return a.Name == b.Name
 		}),
-		routes: shape && before.service.Units.Alike(s.Units) && before.service.Routes == s.Routes,
+		routes: shape && before.service.Units.Alike(s.Units) && before.service.Routes == s.Routes && before.service.Shift.Equal(s.Shift),
 	}
 }
 

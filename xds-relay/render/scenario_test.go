@@ -39,6 +39,10 @@ type scenario struct {
 	OnDemand     []Name                                `json:"onDemand"`
 	// Routes contains records of routes. The relay is then in the cluster with the name of the view's center, which has them.
 	Routes []json.RawMessage `json:"routes"`
+	// Shift is the record of a running TrafficShift.
+	Shift json.RawMessage `json:"shift"`
+	// Cutovers has the percent of each Registry with a cutover. Every cluster imports it.
+	Cutovers map[string]int32 `json:"cutovers"`
 	// Revoked lists revoked workloads.
 	Revoked []string `json:"revoked"`
 }
@@ -92,6 +96,12 @@ func (s scenario) enact(t testing.TB) *world {
 	}
 	for _, r := range s.Routes {
 		w.route(s.View.Center, r)
+	}
+	if s.Shift != nil {
+		w.shift(string(s.Shift))
+	}
+	for registry, percent := range s.Cutovers {
+		w.cutover(registry, percent)
 	}
 	return w
 }

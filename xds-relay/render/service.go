@@ -34,7 +34,7 @@ const connectTimeout = 2 * time.Second
 //	Cluster, and its endpoints orders:grpc/rz01.hz-a, orders:admin/rz01.hz-a
 //
 // In this case orders:grpc has no endpoints, and refused calls are routed to it. Lanes and policies add clusters for pools, such as
-// orders:grpc|lane:blue and orders:grpc|version=v2/rz01.hz-a.
+// orders:grpc|lane:blue and orders:grpc|version=v2/rz01.hz-a. A TrafficShift adds orders:grpc|@sh-a and orders:grpc|shed=4.
 //
 // A resource comes before those that name it: endpoints, clusters, routes, listeners. The result contains every resource that a
 // route names.
@@ -58,7 +58,8 @@ func assignments(s *catalog.Service, v View) ([]Resource, error) {
 	return b.done(s)
 }
 
-// clusters renders the clusters of each port. They depend on ports, policy, pools and candidate cells, and for MOSN on weights.
+// clusters renders the clusters of each port. They depend on ports, policy, pools, candidate cells and whether a shift runs, and for MOSN on
+// weights.
 func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 	b := builder{}
 	for _, p := range s.Ports {
@@ -68,6 +69,7 @@ func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 		} else {
 			poolClusters(s, destination{s.Name, p, ""}, all, v, &b)
 		}
+		v.shedClusters(s, p, &b)
 	}
 	return b.done(s)
 }
@@ -88,15 +90,27 @@ type troubles struct {
 	reduced string
 }
 
-// routes renders the routes of each port. They depend on ports, policy and pools. With units, they also depend on the ownership map,
+// routes renders the routes of each port. They depend on ports, policy, shift and pools. With units, they also depend on the ownership map,
 // and on how well the view can reach each cell.
-func routes(s *catalog.Service, cells []cellRendering, all pools, v View) (_ []Resource, found troubles, _ error) {
+func routes(s *catalog.Service, cells []cellRendering, all pools, v View) ([]Resource, troubles, error) {
+	resources, found, err := portRoutes(s, cells, all, v)
+	// A service that can't be rendered keeps its old routes, and would miss the next freeze.
+	if s.Shift != nil && slices.ContainsFunc(resources, func(r Resource) bool { return len(r.Body) > maxShiftedBytes }) {
+		plain := *s
+		plain.Shift = nil
+		resources, found, err = portRoutes(&plain, cells, all, v)
+		found.reduced = fmt.Sprintf("TrafficShift %s is ignored, because the routes would be too large: use fewer routes or subsets", s.Shift.Name)
+	}
+	return resources, found, err
+}
+
+func portRoutes(s *catalog.Service, cells []cellRendering, all pools, v View) (_ []Resource, found troubles, _ error) {
 	b := builder{}
 	if all.leftOut > 0 {
 		found.reduced = fmt.Sprintf("the %d lanes after %q get no calls, because a service may have %d", all.leftOut, all.lanes[maxLanes-1], maxLanes)
 	}
 	for i, p := range s.Ports {
-		f := &refiner{view: v, service: s, port: p, pools: all}
+		f := &refiner{view: v, service: s, port: p, pools: all, importances: map[*routev3.Route]int32{}}
 		if v.hasUnits(s) {
 			found.refused = cmp.Or(found.refused, unitRoute(s, i, cells, f, &b))
 		} else {
@@ -189,7 +203,7 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 	s, host, class := f.service, config.GetVirtualHosts()[0], f.view.Class
 	// Of all that refines routes, Dubbo and MOSN follow only lanes.
 	onlyLanes := func() []*routev3.Route {
-		routes, err := f.refine(host.GetRoutes(), []rule{{}})
+		routes, err := f.refine(inNearestCell(host.GetRoutes()), []rule{{}})
 		b.fail(err)
 		return routes
 	}
@@ -211,6 +225,7 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 		f.retries = host.GetRetryPolicy()
 		host.Routes, err = f.refineHTTP(host.GetRoutes())
 		b.fail(err)
+		f.applyImportance(host)
 	}
 	if class == ClassGRPC {
 		b.fail(f.nameInAdvance(host))
@@ -279,6 +294,7 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, cell string, state poolState) (Resource, error) {
 	c := edsCluster(name, connectTimeoutOf(s))
 	c.LbPolicy = v.balancing(s)
+	v.reportLoad(c)
 	if v.Class.isEnvoy() {
 		c.Metadata = cellLabels(s, cell)
 		if err := proxied(c, p); err != nil {

@@ -50,7 +50,7 @@ func labelRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port)
 			continue
 		}
 		for _, cell := range s.Units.Cells {
-			if r.GetRoute().GetCluster() == cellName(s.Name, p, cell.Name) {
+			if targetsOf(r.GetRoute())[0].GetName() == cellName(s.Name, p, cell.Name) {
 				r.Metadata = cellLabels(s, cell.Name)
 			}
 		}

@@ -42,6 +42,18 @@ type way struct {
 	cluster string
 	// abort refuses the calls in this route, which still names the cluster.
 	abort bool
+	// weighted is set if a shift divides the calls among several cells. Its first element is for cluster.
+	weighted []cellWeight
+}
+
+// cellWeight is the weight of the cluster of a cell.
+type cellWeight struct {
+	cluster string
+	weight  uint32
+}
+
+func (w way) equal(o way) bool {
+	return w.cluster == o.cluster && w.abort == o.abort && slices.Equal(w.weighted, o.weighted)
 }
 
 // unitRoute renders the routes of port i of a service with units, in this order:
@@ -134,7 +146,7 @@ func (t *unitTable) spans(of func(catalog.Range) way) []span {
 		if now.cluster == "" {
 			continue
 		}
-		if n := len(out) - 1; n >= 0 && out[n].to+1 == r.From && (out[n].way == now ||
+		if n := len(out) - 1; n >= 0 && out[n].to+1 == r.From && (out[n].equal(now) ||
 			t.view.broken.has(breakMerge) && out[n].cluster == now.cluster) {
 			out[n].to = r.To
 			continue
@@ -150,21 +162,22 @@ func (t *unitTable) write(r catalog.Range) way {
 	if to == nil || r.Frozen && t.view.broken.has(breakFreeze) {
 		return way{}
 	}
-	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen}
+	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen, weighted: t.weigh(t.active(r), to)}
 }
 
 // read returns the destination for reads from a range. It is a City cell, if there is one that can be reached as well as the active
 // cells.
 func (t *unitTable) read(r catalog.Range) way {
 	to := t.view.nearest(t.active(r), t.port)
+	weighted := t.weigh(t.active(r), to)
 	city := t.view.nearest(t.those(func(c *catalog.Cell) bool { return c.Type == v1alpha1.UnitCity }), t.port)
 	if city != nil && !t.view.broken.has(breakCity) && (to == nil || city.reaches[t.port] <= to.reaches[t.port]) {
-		to = city
+		to, weighted = city, nil
 	}
 	if to == nil {
 		return way{}
 	}
-	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen && t.view.broken.has(breakReads)}
+	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen && t.view.broken.has(breakReads), weighted: weighted}
 }
 
 // active returns the cells that take a range's writes.
@@ -206,6 +219,13 @@ func (t *unitTable) shards(s span) *routev3.HeaderMatcher {
 
 func (t *unitTable) route(match *routev3.RouteMatch, header *routev3.HeaderMatcher, w way) *routev3.Route {
 	action := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: w.cluster}}
+	if len(w.weighted) > 0 {
+		var targets []*routev3.WeightedCluster_ClusterWeight
+		for _, c := range w.weighted {
+			targets = append(targets, weightedCluster(c.cluster, c.weight))
+		}
+		t.view.sendTo(action, targets, "")
+	}
 	setTimeout(action, t.service.Policy)
 	if header != nil {
 		match.Headers = append(match.Headers, header)

@@ -14,8 +14,8 @@ import (
 
 // unitCall is a call to a service with units. Missing headers are nil.
 type unitCall struct {
-	path        string
-	shard, cell []string
+	path                    string
+	shard, cell, importance []string
 }
 
 func (c unitCall) String() string { return fmt.Sprintf("%s shard %q cell %q", c.path, c.shard, c.cell) }
@@ -80,10 +80,10 @@ func callsOf(u *catalog.Units) []unitCall {
 	var out []unitCall
 	for _, path := range paths {
 		for _, shard := range shards {
-			out = append(out, unitCall{path, shard, nil})
+			out = append(out, unitCall{path: path, shard: shard})
 		}
 		for _, cell := range cells {
-			out = append(out, unitCall{path, []string{"0"}, cell}, unitCall{path, nil, cell})
+			out = append(out, unitCall{path: path, shard: []string{"0"}, cell: cell}, unitCall{path: path, cell: cell})
 		}
 	}
 	return out
@@ -132,7 +132,7 @@ func matches(m *routev3.RouteMatch, c unitCall) (bool, string) {
 		return false, fmt.Sprintf("path specifier %T", p)
 	}
 	for i, h := range m.GetHeaders() {
-		values := map[string][]string{"x-pentad-shard": c.shard, "x-pentad-cell": c.cell}[h.GetName()]
+		values := map[string][]string{"x-pentad-shard": c.shard, "x-pentad-cell": c.cell, "x-pentad-importance": c.importance}[h.GetName()]
 		if h.GetInvertMatch() && (i == 0 || m.GetHeaders()[i-1].GetRangeMatch() == nil) {
 			return false, "invert_match without a range"
 		}

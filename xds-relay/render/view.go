@@ -58,6 +58,8 @@ type View struct {
 	Cluster string
 	// TrustDomain is the trust domain of the estate, in which access rules name workloads.
 	TrustDomain string
+	// Reports says that clusters ask for load reports (load.go).
+	Reports bool
 
 	// tlsMark ends the names of localities while a service with access rules is rendered.
 	tlsMark string

@@ -2,11 +2,14 @@ package render
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"strconv"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
@@ -95,6 +98,31 @@ func (w *world) policy(spec v1alpha1.ServicePolicySpec) {
 	w.declare("ServicePolicy", spec.Service, &v1alpha1.ServicePolicy{Spec: spec})
 }
 
+// shift commits the record of the TrafficShift "sale", given as YAML without its name. An empty text removes the record.
+func (w *world) shift(text string) {
+	w.t.Helper()
+	change := feed.Change{Kind: model.KindShift, Key: "sale"}
+	if text != "" {
+		record := &modelpb.Shift{}
+		plain, err := yaml.YAMLToJSON([]byte(text))
+		if err := errors.Join(err, protojson.Unmarshal(plain, record)); err != nil {
+			w.t.Fatal(err)
+		}
+		record.Name = change.Key
+		change.Value = encoded(w.t, record)
+	}
+	w.commit(feed.IntentID, change)
+}
+
+// cutover declares a Registry that every cluster imports.
+func (w *world) cutover(registry string, percent int32) {
+	w.t.Helper()
+	w.declare(v1alpha1.KindRegistry, registry, &v1alpha1.Registry{Spec: v1alpha1.RegistrySpec{
+		Import:  &v1alpha1.RegistryImport{Clusters: []v1alpha1.RegistryCluster{{Name: "hz-a"}, {Name: "hz-b"}, {Name: "sh-a"}, {Name: "sh-b"}, {Name: "sz-a"}}},
+		Cutover: &v1alpha1.RegistryCutover{Percent: percent},
+	}})
+}
+
 func (w *world) silent(cluster string, silent bool) { w.note(w.catalog.SetSilent(cluster, silent)) }
 
 // export is what one cluster publishes about a service.
@@ -106,6 +134,7 @@ type export struct {
 	// Unit is the unit of the endpoints.
 	Unit      string         `json:"unit"`
 	Silent    bool           `json:"silent"`
+	Lost      bool           `json:"lost"`
 	CreatedMs int64          `json:"createdMs"`
 	Ports     []exportPort   `json:"ports"`
 	Endpoints []exportedHost `json:"endpoints"`
@@ -163,6 +192,10 @@ func (w *world) export(service string, e export) {
 		feed.Change{Kind: model.KindService, Key: service, Value: encoded(w.t, s)},
 		feed.Change{Kind: model.KindEndpointSlice, Key: model.SliceKey(service, sliceName(e.Unit)),
 			Value: encoded(w.t, slice)})
+	if e.Lost {
+		w.commit(e.feed(), feed.Change{Kind: model.KindSourceReport, Key: e.Source,
+			Value: encoded(w.t, &modelpb.SourceReport{Source: e.Source, State: modelpb.SourceState_SOURCE_STATE_LOST})})
+	}
 	w.silent(e.Cluster, e.Silent)
 }
 

@@ -24,8 +24,20 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.proto.Marshal(v)
 }
 
-// Unmarshal uses gRPC's codec, because clients send ordinary messages.
-func (c codec) Unmarshal(data mem.BufferSlice, v any) error { return c.proto.Unmarshal(data, v) }
+// wireReader is a message that decodes itself. It must not keep the bytes.
+type wireReader interface{ UnmarshalWire([]byte) }
+
+// Unmarshal uses gRPC's codec, unless the message decodes itself.
+func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
+	reader, ok := v.(wireReader)
+	if !ok {
+		return c.proto.Unmarshal(data, v)
+	}
+	wire := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer wire.Free()
+	reader.UnmarshalWire(wire.ReadOnlyData())
+	return nil
+}
 
 // Name returns the name of gRPC's codec, so that clients get the expected content type.
 func (c codec) Name() string { return proto.Name }

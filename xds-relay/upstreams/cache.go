@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/xds-relay/serve"
 )
 
@@ -42,7 +43,7 @@ type Config struct {
 	Log      *slog.Logger
 
 	// Tests replace the system's network, and firstAnswer.
-	network *network
+	network *outbound.Network
 	wait    time.Duration
 }
 
@@ -83,7 +84,7 @@ func New(cfg Config) (*Cache, error) {
 	if err := cfg.Servers.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.network, cfg.wait = cmp.Or(cfg.network, systemNetwork()), cmp.Or(cfg.wait, firstAnswer)
+	cfg.network, cfg.wait = cmp.Or(cfg.network, outbound.System()), cmp.Or(cfg.wait, firstAnswer)
 	c := &Cache{cfg: cfg, nothing: feed.NewLog(answersID, feed.Filter{}, feed.Options{}), wake: make(chan struct{}, 1)}
 	for i, s := range cfg.Servers {
 		if _, err := s.TLS.load(cfg.Identity); err != nil {

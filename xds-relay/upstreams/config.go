@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/outbound"
 )
 
 // The values of Server.Protocol.
@@ -136,7 +137,7 @@ func (s Server) validate() []error {
 }
 
 func (s Server) validateAddress() error {
-	allowed, err := parseAllowList(s.Allow)
+	allowed, err := outbound.ParseAllowList(s.Allow)
 	if err != nil {
 		return err
 	}
@@ -145,7 +146,7 @@ func (s Server) validateAddress() error {
 		return fmt.Errorf("address: %q must be host:port, with a port from 1 to 65535", s.Address)
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
-		if err := allowed.check(ip); err != nil {
+		if err := allowed.Check(ip); err != nil {
 			return fmt.Errorf("address: %w", err)
 		}
 	}

@@ -4,12 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,82 +15,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/process/peering"
 )
-
-// restricted contains the addresses that lead to the relay's own machine, or to the metadata service of its cloud.
-var restricted = []netip.Prefix{
-	netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"), // loopback
-	netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("::/128"), // this machine
-	netip.MustParsePrefix("169.254.0.0/16"), netip.MustParsePrefix("fe80::/10"), // link-local, with most metadata services
-	netip.MustParsePrefix("100.100.100.200/32"),     // Alibaba Cloud
-	netip.MustParsePrefix("168.63.129.16/32"),       // Azure
-	netip.MustParsePrefix("fd00:ec2::/32"),          // AWS
-	netip.MustParsePrefix("fd20:ce::254/128"),       // Google Cloud
-	netip.MustParsePrefix("fd00:c1::a9fe:a9fe/128"), // Oracle Cloud
-}
-
-// allowList contains the restricted addresses that the relay may dial.
-type allowList []netip.Prefix
-
-func parseAllowList(ranges []string) (list allowList, _ error) {
-	if len(ranges) > maxItems {
-		return nil, fmt.Errorf("allow: has %d ranges, but may have at most %d", len(ranges), maxItems)
-	}
-	for i, text := range ranges {
-		p, err := netip.ParsePrefix(text)
-		if err != nil || !slices.ContainsFunc(restricted, func(r netip.Prefix) bool { return r.Contains(p.Addr()) && p.Bits() >= r.Bits() }) {
-			return nil, fmt.Errorf("allow[%d]: %q must be a range of only loopback, link-local or metadata addresses, such as 127.0.0.1/32; "+
-				"other addresses need no entry", i, text)
-		}
-		list = append(list, p)
-	}
-	return list, nil
-}
-
-func (l allowList) check(ip netip.Addr) error {
-	ip = ip.Unmap().WithZone("")
-	contains := func(p netip.Prefix) bool { return p.Contains(ip) }
-	if slices.ContainsFunc(restricted, contains) && !slices.ContainsFunc(l, contains) {
-		return fmt.Errorf("%s is a loopback, link-local or metadata address: if the server is really there, add %s/%d to allow", ip, ip, ip.BitLen())
-	}
-	return nil
-}
-
-// network resolves names and opens connections.
-type network struct {
-	lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	connect func(ctx context.Context, network, address string) (net.Conn, error)
-}
-
-func systemNetwork() *network {
-	probes := net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}
-	return &network{net.DefaultResolver.LookupNetIP, (&net.Dialer{Timeout: 5 * time.Second, KeepAliveConfig: probes}).DialContext}
-}
-
-// dial connects to the first allowed address of a host that answers. It dials the address that it has checked, so a second answer of
-// DNS can't lead elsewhere.
-func (n *network) dial(ctx context.Context, address string, allowed allowList) (net.Conn, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
-	ips, err := n.lookup(ctx, "ip", host)
-	if err != nil {
-		return nil, err
-	}
-	var errs []error
-	for _, ip := range ips {
-		if err = allowed.check(ip); err == nil {
-			var conn net.Conn
-			if conn, err = n.connect(ctx, "tcp", net.JoinHostPort(ip.Unmap().String(), port)); err == nil {
-				return conn, nil
-			}
-		}
-		errs = append(errs, err)
-	}
-	return nil, fmt.Errorf("%s: %w", host, errors.Join(errs...))
-}
 
 // load reads the files. own is the relay's identity.
 func (t TLS) load(own *identity.Source) (*tls.Config, error) {
@@ -144,13 +68,13 @@ func (r reloading) Clone() credentials.TransportCredentials { return r }
 const retryFirst, retryMost = 100 * time.Millisecond, 3 * time.Second
 
 // connection returns a connection to the server, which gRPC opens when it is first used.
-func (s Server) connection(own *identity.Source, n *network) (*grpc.ClientConn, error) {
-	allowed, err := parseAllowList(s.Allow)
+func (s Server) connection(own *identity.Source, n *outbound.Network) (*grpc.ClientConn, error) {
+	allowed, err := outbound.ParseAllowList(s.Allow)
 	if err != nil {
 		return nil, err
 	}
 	return peering.Dial(s.Address, nil,
-		func(ctx context.Context, _ string) (net.Conn, error) { return n.dial(ctx, s.Address, allowed) },
+		func(ctx context.Context, _ string) (net.Conn, error) { return n.Dial(ctx, s.Address, allowed) },
 		grpc.WithTransportCredentials(reloading{credentials.NewTLS(nil), s.TLS, own}),
 		grpc.WithAuthority(s.TLS.ServerName),
 		grpc.WithConnectParams(grpc.ConnectParams{

@@ -10,31 +10,18 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/process/outbound"
 )
 
 var errNeverConnects = errors.New("this dialer never connects")
 
 // offline resolves every name to ip, and opens no socket.
-func offline(ip string) *network {
-	return &network{
-		lookup: func(context.Context, string, string) ([]netip.Addr, error) {
+func offline(ip string) *outbound.Network {
+	return &outbound.Network{
+		Lookup: func(context.Context, string, string) ([]netip.Addr, error) {
 			return []netip.Addr{netip.MustParseAddr(ip)}, nil
 		},
-		connect: func(context.Context, string, string) (net.Conn, error) { return nil, errNeverConnects },
-	}
-}
-
-func TestRestrictedAddressesAreDialedOnlyIfAllowed(t *testing.T) {
-	allowed := must(parseAllowList([]string{"127.0.0.2/32", "169.254.7.0/24"}))
-	for ip, want := range map[string]bool{
-		"192.0.2.1": true, "2001:db8::1": true, "127.0.0.2": true, "::ffff:127.0.0.2": true, "169.254.7.1": true,
-		"127.0.0.1": false, "::1": false, "::ffff:127.0.0.1": false, "0.0.0.0": false, "::": false, "fe80::1%eth0": false,
-		"169.254.169.254": false, "100.100.100.200": false, "fd00:ec2::254": false,
-	} {
-		_, err := offline(ip).dial(t.Context(), "xds.invalid:1", allowed)
-		if got := errors.Is(err, errNeverConnects); got != want {
-			t.Errorf("%s: got %v, want that it is dialed: %v", ip, err, want)
-		}
+		Connect: func(context.Context, string, string) (net.Conn, error) { return nil, errNeverConnects },
 	}
 }
 

@@ -20,16 +20,21 @@ const (
 	DataPlanes = "pentad-xds"
 	// Authorities is the name of the ConfigMap with which the agent gives the estate's authorities to pods of every namespace.
 	Authorities = "pentad-ca"
+	// Prometheus is the name of the Secret in which the cluster's administrator may describe the agent's Prometheus, in prometheus.yaml.
+	Prometheus = "pentad-prometheus"
+	// Registries is the name of the Secret in which the cluster's administrator may give the agent credentials, in registries.yaml.
+	Registries = "pentad-registries"
 	// MonitoringLabel is the label of namespaces whose pods may read the admin pages. Its value is "true".
 	MonitoringLabel = "pentad.dev/monitoring"
 )
 
 // Ports of the agent and of the relays.
 const (
-	AgentAdminPort = 7500
-	AgentPodsPort  = 7501
-	RelayPort      = 7601
-	RelayAdminPort = 7602
+	AgentAdminPort      = 7500
+	AgentPodsPort       = 7501
+	AgentMetricsAPIPort = 7502
+	RelayPort           = 7601
+	RelayAdminPort      = 7602
 )
 
 // relays is the number of relays: one is enough while the other is down.
@@ -49,6 +54,8 @@ type Config struct {
 	Imports bool
 	// ServiceEntries says that it may write them as Istio's ServiceEntries.
 	ServiceEntries bool
+	// ExternalMetrics says that the agent serves the planned load of TrafficShifts to HorizontalPodAutoscalers.
+	ExternalMetrics bool
 	// Tokens are the files to join with. Those that are empty are left out.
 	Tokens Tokens
 }

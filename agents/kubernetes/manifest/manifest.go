@@ -43,6 +43,7 @@ func (c Config) objects() ([]runtime.Object, error) {
 	}
 	objects := c.accounts()
 	objects = append(objects, c.rights()...)
+	objects = append(objects, c.externalMetricsRights()...)
 	objects = append(objects,
 		&corev1.ConfigMap{ObjectMeta: c.named(Agent, Agent), Data: map[string]string{"agent.yaml": agentFile}},
 		&corev1.ConfigMap{ObjectMeta: c.named(Relay, Relay), Data: relayFiles},
@@ -62,7 +63,7 @@ func Leave() ([]byte, error) {
 	for i := range relays {
 		objects = append(objects, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: dataVolume + "-" + podOf(i), Namespace: Namespace}})
 	}
-	made, err := Config{Tokens: Tokens{Agent: "used", Relays: make([]string, relays)}}.objects()
+	made, err := Config{ExternalMetrics: true, Tokens: Tokens{Agent: "used", Relays: make([]string, relays)}}.objects()
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func find[T interface {
 func TestTheManifestsAreAsReviewed(t *testing.T) {
 	joining, importing := example(), example()
 	joining.Tokens = Tokens{Agent: "the agent's token\n", Relays: []string{"the first relay's token\n", "the second relay's token\n"}}
-	importing.Imports = true
+	importing.Imports, importing.ExternalMetrics = true, true
 	leaving, err := Leave()
 	if err != nil {
 		t.Fatal(err)
@@ -186,6 +186,24 @@ func TestTheAgentReadsItsConfiguration(t *testing.T) {
 	if c.Cluster != "hz-a-k8s" || c.Kubernetes.Namespace != Namespace || c.Kubernetes.Name != Agent || len(c.Relays) != relays ||
 		c.Relays[1].GRPC != "pentad-relay-1.pentad-relay.pentad-system:7601" {
 		t.Errorf("it reads %+v", c)
+	}
+}
+
+// kubectl would replace, and later delete, the APIService of another server.
+func TestNoManifestHasAnAPIServiceAndTheAgentMayWriteOnlyOne(t *testing.T) {
+	c := example()
+	c.ExternalMetrics = true
+	leaving, err := Leave()
+	if err != nil {
+		t.Fatal(err)
+	}
+	joining := render(t, c)
+	if bytes.Contains(slices.Concat(joining, leaving), []byte("kind: APIService")) {
+		t.Error("a manifest has an APIService")
+	}
+	rule := find[*rbacv1.ClusterRole](t, decode(t, joining), "pentad-agent-external-metrics").Rules[0]
+	if !slices.Equal(rule.ResourceNames, []string{kubernetes.APIServiceName}) {
+		t.Errorf("the agent may write %q, want %s", rule.ResourceNames, kubernetes.APIServiceName)
 	}
 }
 

@@ -14,14 +14,16 @@ import (
 // after the agent has reached it, so the first has relays that are not.
 func (c Config) services() []runtime.Object {
 	port := []corev1.ServicePort{{Name: "grpc", Port: RelayPort, TargetPort: intstr.FromString("grpc")}}
+	agent := []corev1.ServicePort{{Name: "pods", Port: AgentPodsPort, TargetPort: intstr.FromString("pods")}}
+	if c.ExternalMetrics {
+		agent = append(agent, corev1.ServicePort{Name: metricsPort, Port: AgentMetricsAPIPort, TargetPort: intstr.FromString(metricsPort)})
+	}
 	return []runtime.Object{
 		&corev1.Service{ObjectMeta: c.named(Relay, Relay), Spec: corev1.ServiceSpec{
 			ClusterIP: corev1.ClusterIPNone, PublishNotReadyAddresses: true, Selector: selects(Relay), Ports: port,
 		}},
 		&corev1.Service{ObjectMeta: c.named(DataPlanes, Relay), Spec: corev1.ServiceSpec{Selector: selects(Relay), Ports: port}},
-		&corev1.Service{ObjectMeta: c.named(Agent, Agent), Spec: corev1.ServiceSpec{
-			Selector: selects(Agent), Ports: []corev1.ServicePort{{Name: "pods", Port: AgentPodsPort, TargetPort: intstr.FromString("pods")}},
-		}},
+		&corev1.Service{ObjectMeta: c.named(Agent, Agent), Spec: corev1.ServiceSpec{Selector: selects(Agent), Ports: agent}},
 	}
 }
 
@@ -38,8 +40,12 @@ func (c Config) policies() []runtime.Object {
 			Ingress: ingress,
 		}}
 	}
+	open := port(AgentPodsPort)
+	if c.ExternalMetrics { // a policy can't select kube-apiserver, so the agent checks the caller's certificate
+		open = append(open, port(AgentMetricsAPIPort)...)
+	}
 	return []runtime.Object{
-		policy(Agent, networkingv1.NetworkPolicyIngressRule{Ports: port(AgentPodsPort)},
+		policy(Agent, networkingv1.NetworkPolicyIngressRule{Ports: open},
 			networkingv1.NetworkPolicyIngressRule{Ports: port(AgentAdminPort), From: monitoring}),
 		policy(Relay, networkingv1.NetworkPolicyIngressRule{Ports: port(RelayPort)},
 			networkingv1.NetworkPolicyIngressRule{Ports: port(RelayAdminPort), From: monitoring}),

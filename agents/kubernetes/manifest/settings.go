@@ -10,22 +10,26 @@ import (
 
 // Folders in the containers.
 const (
-	configFolder = "/etc/pentad"
-	tokenFolder  = "/etc/pentad/join"
-	dataFolder   = "/var/lib/pentad"
+	configFolder     = "/etc/pentad"
+	tokenFolder      = "/etc/pentad/join"
+	prometheusFolder = "/etc/pentad/prometheus"
+	registriesFolder = "/etc/pentad/registries"
+	dataFolder       = "/var/lib/pentad"
 )
 
 // agentSettings is the agent's configuration file, as far as a cluster needs it.
 type agentSettings struct {
 	Cluster string `json:"cluster"`
 	process.Place
-	DataDir    string             `json:"dataDir"`
-	Listen     map[string]string  `json:"listen"`
-	Kubernetes kubernetesSettings `json:"kubernetes"`
-	Join       joinSettings       `json:"join"`
-	Servers    []Server           `json:"servers"`
-	Relays     []relayAddress     `json:"relays"`
-	Sources    []sourceSettings   `json:"sources"`
+	DataDir        string             `json:"dataDir"`
+	Listen         map[string]string  `json:"listen"`
+	Kubernetes     kubernetesSettings `json:"kubernetes"`
+	Join           joinSettings       `json:"join"`
+	Servers        []Server           `json:"servers"`
+	Relays         []relayAddress     `json:"relays"`
+	Sources        []sourceSettings   `json:"sources"`
+	PrometheusFile string             `json:"prometheusFile"`
+	RegistriesFile string             `json:"registriesFile"`
 }
 
 type kubernetesSettings struct {
@@ -69,10 +73,15 @@ func tokenOf(name string) string { return name + ".token" }
 func (c Config) agentFile() (string, error) {
 	s := agentSettings{
 		Cluster: c.Cluster, Place: c.Place, DataDir: dataFolder, Listen: map[string]string{"admin": everywhere(AgentAdminPort), "pods": everywhere(AgentPodsPort)},
-		Kubernetes: kubernetesSettings{Namespace: Namespace, Name: Agent},
-		Join:       joinSettings{tokenFolder + "/" + tokenOf("agent")},
-		Servers:    c.Servers,
-		Sources:    []sourceSettings{{"kubernetes", "kubernetes"}},
+		Kubernetes:     kubernetesSettings{Namespace: Namespace, Name: Agent},
+		Join:           joinSettings{tokenFolder + "/" + tokenOf("agent")},
+		Servers:        c.Servers,
+		Sources:        []sourceSettings{{"kubernetes", "kubernetes"}},
+		PrometheusFile: prometheusFolder + "/prometheus.yaml",
+		RegistriesFile: registriesFolder + "/registries.yaml",
+	}
+	if c.ExternalMetrics {
+		s.Listen["externalMetrics"] = everywhere(AgentMetricsAPIPort)
 	}
 	for i, name := range RelayNames() {
 		s.Relays = append(s.Relays, relayAddress{name, fmt.Sprintf("%s.%s.%s:%d", podOf(i), Relay, Namespace, RelayPort)})

@@ -17,7 +17,7 @@ const user = 65532
 
 // Volumes of the pods.
 const (
-	configVolume, tokenVolume, dataVolume = "config", "join", "data"
+	configVolume, tokenVolume, dataVolume, prometheusVolume, registriesVolume = "config", "join", "data", "prometheus", "registries"
 )
 
 // component is what the pods of the agent and of the relays differ in.
@@ -43,7 +43,18 @@ func (c Config) agent(file string) *appsv1.Deployment {
 	})
 	template.Spec.Volumes = append(template.Spec.Volumes, corev1.Volume{Name: dataVolume, VolumeSource: corev1.VolumeSource{
 		EmptyDir: &corev1.EmptyDirVolumeSource{},
+	}}, corev1.Volume{Name: prometheusVolume, VolumeSource: corev1.VolumeSource{
+		Secret: &corev1.SecretVolumeSource{SecretName: Prometheus, Optional: new(true)},
+	}}, corev1.Volume{Name: registriesVolume, VolumeSource: corev1.VolumeSource{
+		Secret: &corev1.SecretVolumeSource{SecretName: Registries, Optional: new(true)},
 	}})
+	container := &template.Spec.Containers[0]
+	container.VolumeMounts = append(container.VolumeMounts,
+		corev1.VolumeMount{Name: prometheusVolume, MountPath: prometheusFolder, ReadOnly: true},
+		corev1.VolumeMount{Name: registriesVolume, MountPath: registriesFolder, ReadOnly: true})
+	if c.ExternalMetrics {
+		container.Ports = append(container.Ports, corev1.ContainerPort{Name: metricsPort, ContainerPort: AgentMetricsAPIPort})
+	}
 	return &appsv1.Deployment{ObjectMeta: c.named(Agent, Agent), Spec: appsv1.DeploymentSpec{
 		Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: selects(Agent)}, Template: template,
 		Strategy: appsv1.DeploymentStrategy{

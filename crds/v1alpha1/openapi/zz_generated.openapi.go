@@ -99,6 +99,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		version.Info{}.OpenAPIModelName():                                schema_k8sio_apimachinery_pkg_version_Info(ref),
 		v1alpha1.Access{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Access(ref),
 		v1alpha1.AccessRule{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref),
+		v1alpha1.Capacity{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref),
 		v1alpha1.Cell{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Cell(ref),
 		v1alpha1.Center{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Center(ref),
 		v1alpha1.CenterList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_CenterList(ref),
@@ -113,19 +114,30 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClusterSpec{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref),
 		v1alpha1.ClusterStatus{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ClusterStatus(ref),
 		v1alpha1.ClusterWorkload{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ClusterWorkload(ref),
+		v1alpha1.ConsulRegistry{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ConsulRegistry(ref),
+		v1alpha1.DatabaseDriver{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_DatabaseDriver(ref),
+		v1alpha1.Decimal{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Decimal(ref),
+		v1alpha1.DroppedShare{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_DroppedShare(ref),
 		v1alpha1.Estate{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Estate(ref),
 		v1alpha1.EstateList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_EstateList(ref),
 		v1alpha1.EstateSpec{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_EstateSpec(ref),
 		v1alpha1.EstateStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref),
+		v1alpha1.EtcdRegistry{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EtcdRegistry(ref),
+		v1alpha1.EurekaRegistry{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_EurekaRegistry(ref),
 		v1alpha1.Evacuation{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref),
 		v1alpha1.FailoverTier{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref),
 		v1alpha1.Fault{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Fault(ref),
 		v1alpha1.GatewayRoutes{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref),
+		v1alpha1.ImportancePercent{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref),
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
 		v1alpha1.KeySource{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref),
 		v1alpha1.Limits{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Limits(ref),
+		v1alpha1.LossEstimate{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LossEstimate(ref),
+		v1alpha1.LostWrites{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref),
+		v1alpha1.MeasuredStore{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref),
 		v1alpha1.Mirror{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref),
 		v1alpha1.Move{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Move(ref),
+		v1alpha1.NacosRegistry{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_NacosRegistry(ref),
 		v1alpha1.OldPrimary{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OldPrimary(ref),
 		v1alpha1.OnSilence{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref),
 		v1alpha1.Outliers{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref),
@@ -133,8 +145,25 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.PathMatch{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PathMatch(ref),
 		v1alpha1.PermitTerms{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PermitTerms(ref),
 		v1alpha1.PhaseTime{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PhaseTime(ref),
+		v1alpha1.PlannedLoad{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedLoad(ref),
 		v1alpha1.PlannedMove{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedMove(ref),
 		v1alpha1.PlannedStore{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref),
+		v1alpha1.Ramp{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Ramp(ref),
+		v1alpha1.RedisCustom{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RedisCustom(ref),
+		v1alpha1.RedisDubbo{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_RedisDubbo(ref),
+		v1alpha1.RedisExpiry{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RedisExpiry(ref),
+		v1alpha1.RedisFields{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RedisFields(ref),
+		v1alpha1.RedisRegistry{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_RedisRegistry(ref),
+		v1alpha1.Registry{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Registry(ref),
+		v1alpha1.RegistryCluster{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_RegistryCluster(ref),
+		v1alpha1.RegistryCutover{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_RegistryCutover(ref),
+		v1alpha1.RegistryExport{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_RegistryExport(ref),
+		v1alpha1.RegistryImport{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_RegistryImport(ref),
+		v1alpha1.RegistryList{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RegistryList(ref),
+		v1alpha1.RegistryNames{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_RegistryNames(ref),
+		v1alpha1.RegistryPort{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RegistryPort(ref),
+		v1alpha1.RegistrySpec{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RegistrySpec(ref),
+		v1alpha1.RegistryStatus{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_RegistryStatus(ref),
 		v1alpha1.Retries{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Retries(ref),
 		v1alpha1.Route{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Route(ref),
 		v1alpha1.RouteMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_RouteMatch(ref),
@@ -145,6 +174,14 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ServicePolicyStatus{}.OpenAPIModelName():                schema_pentaddev_pentad_crds_v1alpha1_ServicePolicyStatus(ref),
 		v1alpha1.ShardRange{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShardRange(ref),
 		v1alpha1.ShardingKey{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ShardingKey(ref),
+		v1alpha1.ShiftCheck{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftCheck(ref),
+		v1alpha1.ShiftDecision{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ShiftDecision(ref),
+		v1alpha1.ShiftEvent{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftEvent(ref),
+		v1alpha1.ShiftRow{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_ShiftRow(ref),
+		v1alpha1.ShiftService{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ShiftService(ref),
+		v1alpha1.ShiftState{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftState(ref),
+		v1alpha1.ShiftedService{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ShiftedService(ref),
+		v1alpha1.ShiftedShards{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ShiftedShards(ref),
 		v1alpha1.Store{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Store(ref),
 		v1alpha1.StoreList{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreList(ref),
 		v1alpha1.StoreMember{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref),
@@ -158,6 +195,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SwitchoverSpec{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref),
 		v1alpha1.SwitchoverStatus{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref),
 		v1alpha1.Timeouts{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Timeouts(ref),
+		v1alpha1.TrafficShift{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_TrafficShift(ref),
+		v1alpha1.TrafficShiftList{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftList(ref),
+		v1alpha1.TrafficShiftSpec{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftSpec(ref),
+		v1alpha1.TrafficShiftStatus{}.OpenAPIModelName():                 schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref),
 		v1alpha1.Unit{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Unit(ref),
 		v1alpha1.Unitization{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_Unitization(ref),
 		v1alpha1.UnitizationList{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_UnitizationList(ref),
@@ -166,6 +207,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ValueMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ValueMatch(ref),
 		v1alpha1.WebhookDriver{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_WebhookDriver(ref),
 		v1alpha1.Withdrawals{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_Withdrawals(ref),
+		v1alpha1.ZooKeeperRegistry{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ZooKeeperRegistry(ref),
 	}
 }
 
@@ -4162,6 +4204,36 @@ func schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref common.ReferenceCallba
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Capacity says how much load the instances of a service carry.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"callsPerInstance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "callsPerInstance is the safe load of one instance, in calls a second: what it carried in the last rehearsal with good checks.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"warmUp": {
+						SchemaProps: spec.SchemaProps{
+							Description: "warmUp is how long an instance must have been ready before a step of a TrafficShift counts on it. A duration of at most 1h. Empty: 30s.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"callsPerInstance"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Cell(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4818,6 +4890,106 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterWorkload(ref common.ReferenceC
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ConsulRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ConsulRegistry has the settings of a Registry of the type Consul.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"datacenter": {
+						SchemaProps: spec.SchemaProps{
+							Description: "datacenter is the datacenter to read and write. The default is the datacenter of the Consul agent that answers.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_DatabaseDriver(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DatabaseDriver drives a member through its keeper, the process \"pentad store run\" beside the database. The data folder, the start command and the passwords are only in the keeper's own configuration.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"address": {
+						SchemaProps: spec.SchemaProps{
+							Description: "address is host:port of the database, for applications and for the other members.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"keeper": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keeper is host:port of \"pentad store run\".",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"address", "keeper"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Decimal(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.EmbedOpenAPIDefinitionIntoV2Extension(common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Decimal is a number such as 0.98. Manifests may have it with or without quotes. It is stored as a string, as it was written.",
+				OneOf:       common.GenerateOpenAPIV3OneOfSchema(v1alpha1.Decimal{}.OpenAPIV3OneOfTypes()),
+				Format:      v1alpha1.Decimal{}.OpenAPISchemaFormat(),
+			},
+		},
+	}, common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Decimal is a number such as 0.98. Manifests may have it with or without quotes. It is stored as a string, as it was written.",
+				Type:        v1alpha1.Decimal{}.OpenAPISchemaType(),
+				Format:      v1alpha1.Decimal{}.OpenAPISchemaFormat(),
+			},
+		},
+	})
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_DroppedShare(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DroppedShare is the share of the calls of one importance that data planes drop.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"importance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "importance is 1 to 4.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"share": {
+						SchemaProps: spec.SchemaProps{
+							Description: "share is in 0.01 %.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"importance", "share"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Estate(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4977,6 +5149,60 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref common.ReferenceCall
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_EtcdRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "EtcdRegistry has the settings of a Registry of the type Etcd.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"prefix": {
+						SchemaProps: spec.SchemaProps{
+							Description: "prefix begins the keys of all instances, such as services/. It is not part of the names of services. Empty: all keys are read.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_EurekaRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "EurekaRegistry has the settings of a Registry of the type Eureka.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is the path of the API, without /apps. The default is /eureka, as in Spring Cloud. Netflix' own server has /eureka/v2.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"securePort": {
+						SchemaProps: spec.SchemaProps{
+							Description: "securePort imports the securePort of instances that have both ports, and exports each port as a securePort.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"pollSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "pollSeconds is the time between two requests for changes, from 1 to 60. The default is 1.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -5182,6 +5408,36 @@ func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCal
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ImportancePercent is a percentage for calls of one importance.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"importance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "importance is 1 to 4. 1 is the most important.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"percent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "percent is 1 to 100.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"importance", "percent"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5301,6 +5557,113 @@ func schema_pentaddev_pentad_crds_v1alpha1_Limits(ref common.ReferenceCallback) 
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_LossEstimate(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LossEstimate is the last lag that the target reported before a Disaster. Writes after that report may be lost too.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"lag": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lag is the age of the oldest write that the target lacked.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is the size of the writes that it lacked, in the database's log.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+				},
+				Required: []string{"lag"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LostWrites are transactions that only the old primary had. In a Synchronous store, none of them was acknowledged.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"transactions": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transactions is their number.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"bytes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "bytes is their size in the database's log.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"uncounted": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uncounted says why they could not be counted. It is empty if the numbers are exact.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"transactions"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "MeasuredStore is what a switchover cost one store.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"store": {
+						SchemaProps: spec.SchemaProps{
+							Description: "store is the name of the Store.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"withoutWrites": {
+						SchemaProps: spec.SchemaProps{
+							Description: "withoutWrites is the time between the last commit before the switchover and the first one after it (RTO). It compares the clocks of two machines, and includes any time in which nobody tried to write.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"lost": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lost is what the old primary had committed, and the new one doesn't have (RPO). After a Disaster, it is empty until the old primary is back.",
+							Ref:         ref(v1alpha1.LostWrites{}.OpenAPIModelName()),
+						},
+					},
+					"estimate": {
+						SchemaProps: spec.SchemaProps{
+							Description: "estimate stands in for lost after a Disaster with an Asynchronous store, until the old primary is back.",
+							Ref:         ref(v1alpha1.LossEstimate{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"store"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.LossEstimate{}.OpenAPIModelName(), v1alpha1.LostWrites{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5417,6 +5780,54 @@ func schema_pentaddev_pentad_crds_v1alpha1_Move(ref common.ReferenceCallback) co
 		},
 		Dependencies: []string{
 			v1alpha1.ShardRange{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_NacosRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "NacosRegistry has the settings of a Registry of the type Nacos.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"namespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "namespace is the id of a namespace, not its display name. The default is public.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group is the group of the services. The default is DEFAULT_GROUP.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"contextPath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "contextPath is the path of the HTTP API. The default is /nacos.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"grpcPortOffset": {
+						SchemaProps: spec.SchemaProps{
+							Description: "grpcPortOffset is added to the port of each address to get the port of gRPC. The default is 1000.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"persistent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "persistent exports persistent instances, which never expire. Nacos doesn't allow them in a service with ephemeral instances.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -5682,6 +6093,44 @@ func schema_pentaddev_pentad_crds_v1alpha1_PhaseTime(ref common.ReferenceCallbac
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_PlannedLoad(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PlannedLoad is the load that a center's autoscalers prepare for.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"center": {
+						SchemaProps: spec.SchemaProps{
+							Description: "center is the name of the Center.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"callsPerSecond": {
+						SchemaProps: spec.SchemaProps{
+							Description: "callsPerSecond is the center's highest load at the peak in any step, plus 10 %.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"clusters": {
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters is how many clusters of the center export the service, at least 1. Each prepares for an equal part.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"center", "callsPerSecond", "clusters"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_PlannedMove(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5812,6 +6261,798 @@ func schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref common.ReferenceCall
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Ramp(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Ramp says how fast weights change.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"stepPercent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stepPercent is how much of all calls one step may move: 1 to 100.",
+							Default:     5,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"hold": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hold is how long the checks watch each step, from the time at which all relays have it. A duration from 1s to 1h.",
+							Default:     "5m0s",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RedisCustom(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RedisCustom describes the layout of a home-made registry.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"keys": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keys is the pattern of the keys, such as services:{service}. If a service has several keys, a * stands for the part in which they differ, as in services:{service}:*.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"type": {
+						SchemaProps: spec.SchemaProps{
+							Description: "type is the type of the keys, and says where their entries are.\n\nPossible enum values:\n - `\"HashFields\"` is a hash with an entry in each field's name.\n - `\"HashValues\"` is a hash with an entry in each field's value.\n - `\"List\"` is a list with an entry in each element.\n - `\"Set\"` is a set with an entry in each member.\n - `\"SortedSet\"` is a sorted set with an entry in each member.\n - `\"String\"` is a string with one entry.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"HashFields", "HashValues", "List", "Set", "SortedSet", "String"},
+						},
+					},
+					"encoding": {
+						SchemaProps: spec.SchemaProps{
+							Description: "encoding says how an entry describes an instance.\n\nPossible enum values:\n - `\"Address\"` is host:port.\n - `\"JSON\"` is a JSON object.\n - `\"URL\"` is scheme://host:port/path?key=value. Only host and port are required. The parameters are the metadata.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Address", "JSON", "URL"},
+						},
+					},
+					"fields": {
+						SchemaProps: spec.SchemaProps{
+							Description: "fields names the fields of the encoding JSON.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RedisFields{}.OpenAPIModelName()),
+						},
+					},
+					"expiry": {
+						SchemaProps: spec.SchemaProps{
+							Description: "expiry ends entries that aren't renewed. Leave it out if Redis or another program deletes such entries.",
+							Ref:         ref(v1alpha1.RedisExpiry{}.OpenAPIModelName()),
+						},
+					},
+					"pollSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "pollSeconds is the time between two reads of all keys. Redis 6 and later also report each change at once. The default is 10.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"keys", "type", "encoding"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RedisExpiry{}.OpenAPIModelName(), v1alpha1.RedisFields{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RedisDubbo(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RedisDubbo describes Dubbo's layout: a hash of provider URLs for each interface.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"root": {
+						SchemaProps: spec.SchemaProps{
+							Description: "root begins each key. Dubbo calls it the group of the registry. The default is /dubbo.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"protocol": {
+						SchemaProps: spec.SchemaProps{
+							Description: "protocol is the protocol of the providers that are imported and exported, such as tri. The default is dubbo.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"sessionSeconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sessionSeconds is the longest session of any provider. An entry ends if it isn't renewed for this time. The default is 60.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RedisExpiry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RedisExpiry ends entries that aren't renewed. Each renewal must change the entry's time, in seconds or milliseconds since 1970.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"seconds": {
+						SchemaProps: spec.SchemaProps{
+							Description: "seconds is how long an entry lives after its time has changed. The agent's clock measures it.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"time": {
+						SchemaProps: spec.SchemaProps{
+							Description: "time says what the entry's time means. An agent needs it only for the entries that it finds at its start.\n\nPossible enum values:\n - `\"Deadline\"` is the time at which the entry ends.\n - `\"LastRenewal\"` is the time at which the instance renewed the entry.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Deadline", "LastRenewal"},
+						},
+					},
+				},
+				Required: []string{"seconds", "time"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RedisFields(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RedisFields names the fields of an entry in JSON. A dot leads into a nested object, as in endpoint.ip.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"host": {
+						SchemaProps: spec.SchemaProps{
+							Description: "host is the field with the IP address. If the entry has no field for the port, it holds host:port. The default is host.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the field with the port. The default is port.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"weight": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weight is the field with the weight. An instance with the weight 0 gets no calls. The default is weight.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata is the field with an object of metadata. The default is metadata.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"time": {
+						SchemaProps: spec.SchemaProps{
+							Description: "time is the field with the time for expiry. Without it, the time is the value of the type HashFields, or the score of the type SortedSet.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RedisRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RedisRegistry has the settings of a Registry of the type Redis.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"database": {
+						SchemaProps: spec.SchemaProps{
+							Description: "database is the number of the database. The default is 0.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"dubbo": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dubbo has the settings of Dubbo's layout. That layout applies unless custom is set.",
+							Ref:         ref(v1alpha1.RedisDubbo{}.OpenAPIModelName()),
+						},
+					},
+					"custom": {
+						SchemaProps: spec.SchemaProps{
+							Description: "custom describes the layout of a home-made registry. Such a registry can only be imported.",
+							Ref:         ref(v1alpha1.RedisCustom{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RedisCustom{}.OpenAPIModelName(), v1alpha1.RedisDubbo{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Registry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Registry connects a service registry, such as Consul, to the catalog. Agents import its services, export the catalog's services into it, or both.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is declared by the operator.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RegistrySpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RegistryStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.RegistrySpec{}.OpenAPIModelName(), v1alpha1.RegistryStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryCluster(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryCluster says which instances run in a cluster. An instance must meet all conditions. With several clusters, each needs a condition.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name of a Cluster.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"networks": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "networks are address ranges, such as 10.1.0.0/16. The instance's address must be in one of them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata are keys and values that the instance must have.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryCutover(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryCutover moves calls away from a registry's instances.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"percent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "percent is the share of the calls that goes to instances outside this registry, from 0 to 100. It applies to calls that Pentad routes, and not to callers that read the registry themselves.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"percent"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryExport(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryExport says which services of the catalog are written into a registry.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"cluster": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cluster is the Cluster whose agent writes. The registry gets the endpoints that callers in this cluster would use.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services are names in the catalog. A * stands for any text. Services that are bound to units are never written.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"writesPerSecond": {
+						SchemaProps: spec.SchemaProps{
+							Description: "writesPerSecond limits the writes to the registry.",
+							Default:     100,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"confirmedRemoval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "confirmedRemoval allows one large removal. Its value is the code that the status shows while the removal waits.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"purge": {
+						SchemaProps: spec.SchemaProps{
+							Description: "purge deletes all entries that Pentad has written, and writes no new ones.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"cluster", "services"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryImport(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryImport says which instances of a registry enter the catalog.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"clusters": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters are the clusters whose agents read the registry. Each agent takes the instances that run in its cluster.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.RegistryCluster{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services are the registry's names of the services to import. A * stands for any text. Empty: all services.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"labels": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "labels are the keys of the metadata that become labels of endpoints, such as version.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"healthChecks": {
+						SchemaProps: spec.SchemaProps{
+							Description: "healthChecks makes agents connect to each instance regularly. Some registries keep dead instances for a long time.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"clusters"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.RegistryCluster{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryList is a list of Registries.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Registry{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.Registry{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryNames(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryNames maps the names in a registry to the names of services, which have the form service.namespace.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"template": {
+						SchemaProps: spec.SchemaProps{
+							Description: "template has {name} where the registry's name goes. That name is put in lower case, and other characters than letters and digits become a hyphen.",
+							Default:     "{name}.default",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"exceptions": {
+						SchemaProps: spec.SchemaProps{
+							Description: "exceptions maps single names of the registry to names of services.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryPort(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryPort is the port by which callers name an imported service.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the port's name, which also says its protocol, such as http, grpc, dubbo or tcp. The default is dubbo for Dubbo's layouts, grpc for etcd, and otherwise http.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number is the number that callers use. The default is 20880 for dubbo, and otherwise 80.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistrySpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistrySpec is the declared part of a Registry.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"type": {
+						SchemaProps: spec.SchemaProps{
+							Description: "type is the software of the registry. It can't be changed.\n\nPossible enum values:\n - `\"Consul\"` is one datacenter of Consul.\n - `\"Etcd\"` is etcd, with the layout of gRPC naming.\n - `\"Eureka\"` is Eureka.\n - `\"Nacos\"` is one namespace and group of Nacos 2 or 3.\n - `\"Redis\"` is Redis, with Dubbo's layout or with your own.\n - `\"ZooKeeper\"` is ZooKeeper, with the layouts of Dubbo and Spring Cloud.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Consul", "Etcd", "Eureka", "Nacos", "Redis", "ZooKeeper"},
+						},
+					},
+					"addresses": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "addresses are the registry's servers, each as host:port.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"tls": {
+						SchemaProps: spec.SchemaProps{
+							Description: "tls makes agents connect with TLS.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"credentials": {
+						SchemaProps: spec.SchemaProps{
+							Description: "credentials is a name in the configuration of each agent. That configuration says which file or Secret has the credentials, and which addresses may receive them.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"import": {
+						SchemaProps: spec.SchemaProps{
+							Description: "import takes the registry's services into the catalog.",
+							Ref:         ref(v1alpha1.RegistryImport{}.OpenAPIModelName()),
+						},
+					},
+					"export": {
+						SchemaProps: spec.SchemaProps{
+							Description: "export writes services of the catalog into the registry.",
+							Ref:         ref(v1alpha1.RegistryExport{}.OpenAPIModelName()),
+						},
+					},
+					"names": {
+						SchemaProps: spec.SchemaProps{
+							Description: "names maps the registry's names to the names of services.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RegistryNames{}.OpenAPIModelName()),
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the port of each imported service. Its instances may listen on any number.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RegistryPort{}.OpenAPIModelName()),
+						},
+					},
+					"cutover": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cutover moves calls from this registry's instances to other instances of the same services.",
+							Ref:         ref(v1alpha1.RegistryCutover{}.OpenAPIModelName()),
+						},
+					},
+					"consul": {
+						SchemaProps: spec.SchemaProps{
+							Description: "consul has the settings of the type Consul.",
+							Ref:         ref(v1alpha1.ConsulRegistry{}.OpenAPIModelName()),
+						},
+					},
+					"redis": {
+						SchemaProps: spec.SchemaProps{
+							Description: "redis has the settings of the type Redis.",
+							Ref:         ref(v1alpha1.RedisRegistry{}.OpenAPIModelName()),
+						},
+					},
+					"zooKeeper": {
+						SchemaProps: spec.SchemaProps{
+							Description: "zooKeeper has the settings of the type ZooKeeper.",
+							Ref:         ref(v1alpha1.ZooKeeperRegistry{}.OpenAPIModelName()),
+						},
+					},
+					"etcd": {
+						SchemaProps: spec.SchemaProps{
+							Description: "etcd has the settings of the type Etcd.",
+							Ref:         ref(v1alpha1.EtcdRegistry{}.OpenAPIModelName()),
+						},
+					},
+					"nacos": {
+						SchemaProps: spec.SchemaProps{
+							Description: "nacos has the settings of the type Nacos.",
+							Ref:         ref(v1alpha1.NacosRegistry{}.OpenAPIModelName()),
+						},
+					},
+					"eureka": {
+						SchemaProps: spec.SchemaProps{
+							Description: "eureka has the settings of the type Eureka.",
+							Ref:         ref(v1alpha1.EurekaRegistry{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"type", "addresses"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ConsulRegistry{}.OpenAPIModelName(), v1alpha1.EtcdRegistry{}.OpenAPIModelName(), v1alpha1.EurekaRegistry{}.OpenAPIModelName(), v1alpha1.NacosRegistry{}.OpenAPIModelName(), v1alpha1.RedisRegistry{}.OpenAPIModelName(), v1alpha1.RegistryCutover{}.OpenAPIModelName(), v1alpha1.RegistryExport{}.OpenAPIModelName(), v1alpha1.RegistryImport{}.OpenAPIModelName(), v1alpha1.RegistryNames{}.OpenAPIModelName(), v1alpha1.RegistryPort{}.OpenAPIModelName(), v1alpha1.ZooKeeperRegistry{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RegistryStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RegistryStatus is the observed part of a Registry. It changes at most once a minute. `pentad registry` shows the current values.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready. After the agents' first reports, it also has Imported and Exported. Their reasons are the states, and their messages have the counts and the last errors.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Retries(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5908,6 +7149,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_Route(ref common.ReferenceCallback) c
 						SchemaProps: spec.SchemaProps{
 							Description: "fault delays or fails some of these calls, for a test.",
 							Ref:         ref(v1alpha1.Fault{}.OpenAPIModelName()),
+						},
+					},
+					"importance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "importance replaces spec.importance for these calls. Only admins may set or change it.",
+							Type:        []string{"integer"},
+							Format:      "int32",
 						},
 					},
 				},
@@ -6288,12 +7536,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 							Ref:         ref(v1alpha1.Access{}.OpenAPIModelName()),
 						},
 					},
+					"importance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "importance says which calls are shed first when there is too little room: 1 (last) to 4 (first). A call has the higher number of this field and of its header x-pentad-importance. Empty means 1. Only admins may set or change it.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"capacity": {
+						SchemaProps: spec.SchemaProps{
+							Description: "capacity is the safe load of the instances. A TrafficShift needs it.",
+							Ref:         ref(v1alpha1.Capacity{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"service"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Access{}.OpenAPIModelName(), v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Limits{}.OpenAPIModelName(), v1alpha1.Outliers{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.Route{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
+			v1alpha1.Access{}.OpenAPIModelName(), v1alpha1.Capacity{}.OpenAPIModelName(), v1alpha1.FailoverTier{}.OpenAPIModelName(), v1alpha1.GatewayRoutes{}.OpenAPIModelName(), v1alpha1.Limits{}.OpenAPIModelName(), v1alpha1.Outliers{}.OpenAPIModelName(), v1alpha1.Retries{}.OpenAPIModelName(), v1alpha1.Route{}.OpenAPIModelName(), v1alpha1.Subset{}.OpenAPIModelName(), v1alpha1.Timeouts{}.OpenAPIModelName()},
 	}
 }
 
@@ -6408,6 +7669,490 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShardingKey(ref common.ReferenceCallb
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftCheck(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftCheck judges the centers that gained load. Exactly one of maxErrorPercent and query must be set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"maxErrorPercent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxErrorPercent is the highest percentage of failed calls in the load reports of data planes, such as 1 or \"0.5\".",
+							Ref:         ref(v1alpha1.Decimal{}.OpenAPIModelName()),
+						},
+					},
+					"query": {
+						SchemaProps: spec.SchemaProps{
+							Description: "query is an expression in PromQL with one number as its result. Agents send it to the Prometheus of their center.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"min": {
+						SchemaProps: spec.SchemaProps{
+							Description: "min is the lowest good result of the query.",
+							Ref:         ref(v1alpha1.Decimal{}.OpenAPIModelName()),
+						},
+					},
+					"max": {
+						SchemaProps: spec.SchemaProps{
+							Description: "max is the highest good result of the query.",
+							Ref:         ref(v1alpha1.Decimal{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Decimal{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftDecision(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftDecision is the body of a POST to the subresources approve, rollback, resume and end.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash is the status.planHash of the plan that the operator has seen. Only approve needs it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason becomes a part of status.message.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"force": {
+						SchemaProps: spec.SchemaProps{
+							Description: "force is for rollback and end. It removes the weights at once, even if the old centers lack room or their load is unknown. With end, the shards stay where they are.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftEvent(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftEvent is one change of a shift.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"time": {
+						SchemaProps: spec.SchemaProps{
+							Description: "time is when the change was proposed.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the phase after the change.\n\nPossible enum values:\n - `\"Done\"` has ended, and has no effect any more.\n - `\"InForce\"` has reached its weights. The checks go on.\n - `\"Missed\"` has ended without moving anything, because it could not begin in time.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Preparing\"` has told autoscalers the planned load. It waits for instances, and moves the shards.\n - `\"Ramping\"` changes the weights step by step.\n - `\"Returning\"` takes weights and shards back, because the end has come.\n - `\"RolledBack\"` has taken the weights back, as far as there is room. It waits for an operator, or for its end.\n - `\"Scheduled\"` is approved, and waits for its start.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Done", "InForce", "Missed", "Planned", "Preparing", "Ramping", "Returning", "RolledBack", "Scheduled"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what changed, and why.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"time", "phase", "message"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftRow(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftRow says where the callers of one center send their calls.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"from": {
+						SchemaProps: spec.SchemaProps{
+							Description: "from is the center of the callers. The row for * applies to all centers without a row.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"to": {
+						SchemaProps: spec.SchemaProps{
+							Description: "to has the share of their calls that each center gets, in 0.01 %.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"from", "to"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftService(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftService is a service whose load moves.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name of the service in the estate.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"peak": {
+						SchemaProps: spec.SchemaProps{
+							Description: "peak is the highest load that is expected until the end, in calls a second from all callers.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"mix": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"importance",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "mix says which percentage of the calls has each importance. The sum is 100. Pentad needs it to decide what to drop when all centers together have too little room. Empty: all calls have the importance of the service's policy.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ImportancePercent{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"protect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "protect is the last importance that Pentad never drops for lack of room: 0 to 4. With 4 it drops nothing, and with 0 any call.",
+							Default:     1,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"drop": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"importance",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "drop lists calls that are dropped from the start to the end, whatever the load is.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ImportancePercent{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"name", "peak"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ImportancePercent{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftState(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftState is the part of the status that each step replaces.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the progress of the shift.\n\nPossible enum values:\n - `\"Done\"` has ended, and has no effect any more.\n - `\"InForce\"` has reached its weights. The checks go on.\n - `\"Missed\"` has ended without moving anything, because it could not begin in time.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Preparing\"` has told autoscalers the planned load. It waits for instances, and moves the shards.\n - `\"Ramping\"` changes the weights step by step.\n - `\"Returning\"` takes weights and shards back, because the end has come.\n - `\"RolledBack\"` has taken the weights back, as far as there is room. It waits for an operator, or for its end.\n - `\"Scheduled\"` is approved, and waits for its start.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Done", "InForce", "Missed", "Planned", "Preparing", "Ramping", "Returning", "RolledBack", "Scheduled"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what the shift did last, or what it waits for. \"pentad shift explain\" shows the present reason.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"step": {
+						SchemaProps: spec.SchemaProps{
+							Description: "step counts the changes of weights and drops.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services has the weights and drops in force, and the planned load.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftedService{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"shards": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shards says how far the moves of shards are.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ShiftedShards{}.OpenAPIModelName()),
+						},
+					},
+					"forced": {
+						SchemaProps: spec.SchemaProps{
+							Description: "forced says that an operator has ended the shift by force. It then waits for nothing, and moves no shards.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftedService(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftedService is what a shift does to a service now.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name of the service. It is in spec.services, or one of those calls it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"before": {
+						SchemaProps: spec.SchemaProps{
+							Description: "before has the share of each center before the first step, in 0.01 %.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"shares": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shares has the share of each center that the table aims at, in 0.01 %. It is empty while there is no table.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"table": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"from",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "table says where the callers of each center send their calls. Empty: the service's policy decides.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftRow{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"dropped": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"importance",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "dropped lists the calls that data planes drop.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.DroppedShare{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"planned": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"center",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "planned is the load that autoscalers prepare for.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.PlannedLoad{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.DroppedShare{}.OpenAPIModelName(), v1alpha1.PlannedLoad{}.OpenAPIModelName(), v1alpha1.ShiftRow{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftedShards(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftedShards says how far the moves of a shift are.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"switchover": {
+						SchemaProps: spec.SchemaProps{
+							Description: "switchover is the Switchover that the shift waits for.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"started": {
+						SchemaProps: spec.SchemaProps{
+							Description: "started counts the Switchovers that the shift has started.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"failed": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failed counts those that failed in a row.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"moved": {
+						SchemaProps: spec.SchemaProps{
+							Description: "moved is set while the shards are moved out. It is a hash of the ownership of their units right after the move. If that ownership is different at the end, an operator must move the shards back.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Store(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6510,7 +8255,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref common.ReferenceCallb
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "StoreMember is one copy of a store. It must name exactly one driver.",
+				Description: "StoreMember is one copy of a store. It must name exactly one driver, and all members must name the same one.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"center": {
@@ -6535,12 +8280,36 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref common.ReferenceCallb
 							Ref:         ref(v1alpha1.WebhookDriver{}.OpenAPIModelName()),
 						},
 					},
+					"postgres": {
+						SchemaProps: spec.SchemaProps{
+							Description: "postgres is the driver for PostgreSQL with streaming replication. A fence restarts the primary as a standby, so nobody can commit there, not even a superuser. A Synchronous store loses no acknowledged write, unless a client lowers synchronous_commit or cancels a commit. In a Disaster, an Asynchronous store loses what was not copied yet.",
+							Ref:         ref(v1alpha1.DatabaseDriver{}.OpenAPIModelName()),
+						},
+					},
+					"mysql": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mysql is the driver for MariaDB with GTID replication. A fence ends all sessions and sets read_only, so it doesn't stop accounts with the privilege READ_ONLY ADMIN. Synchronous means semi-synchronous without a time limit, and allows at most three members. In a Disaster, an Asynchronous store loses what was not copied yet.",
+							Ref:         ref(v1alpha1.DatabaseDriver{}.OpenAPIModelName()),
+						},
+					},
+					"quorum": {
+						SchemaProps: spec.SchemaProps{
+							Description: "quorum is the driver for etcd, which elects its own leader and loses no acknowledged write. The store must be Synchronous. A fence stops the writers whose role it may change, and transactions that compare the token. It doesn't stop root.",
+							Ref:         ref(v1alpha1.DatabaseDriver{}.OpenAPIModelName()),
+						},
+					},
+					"patroni": {
+						SchemaProps: spec.SchemaProps{
+							Description: "patroni is the driver for PostgreSQL under Patroni. Each member is one Patroni cluster, and all but the primary are standby clusters. This is no fence: Patroni compares no tokens, and a primary that is cut off stays open. The store must be Asynchronous.",
+							Ref:         ref(v1alpha1.DatabaseDriver{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"center", "cluster"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.WebhookDriver{}.OpenAPIModelName()},
+			v1alpha1.DatabaseDriver{}.OpenAPIModelName(), v1alpha1.WebhookDriver{}.OpenAPIModelName()},
 	}
 }
 
@@ -6596,12 +8365,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallbac
 							Format:      "",
 						},
 					},
+					"acknowledgements": {
+						SchemaProps: spec.SchemaProps{
+							Description: "acknowledgements is the number of other members that must have a write before a Synchronous store acknowledges it. Empty: the fewest that form a majority with the primary. Only the driver postgres can wait for more.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"lossLimit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lossLimit is how far the target of a switchover may be behind the primary. Beyond it, the precheck is red. In a Disaster with an Asynchronous store, the writes of that time would be lost. Empty: 30s. The driver webhook has no precheck.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"members", "primary"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.StoreMember{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName()},
 	}
 }
 
@@ -6665,7 +8447,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has MembersObey after the driver of a member first failed.",
+							Description: "conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if the members have keepers.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -6850,6 +8632,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverApproval(ref common.Referen
 							Description: "planHash is the status.planHash of the plan that the operator has seen.",
 							Default:     "",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"ignorePrecheck": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ignorePrecheck approves the plan although a check of one of its stores is red.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
@@ -7114,6 +8903,27 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 							Format:      "",
 						},
 					},
+					"measured": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"store",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "measured says for each store with keepers how long it took no writes, and what it lost, according to the database's own log.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.MeasuredStore{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
 							Description: "message says what the switchover waits for, or why it ended.",
@@ -7164,7 +8974,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
 	}
 }
 
@@ -7192,6 +9002,384 @@ func schema_pentaddev_pentad_crds_v1alpha1_Timeouts(ref common.ReferenceCallback
 		},
 		Dependencies: []string{
 			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TrafficShift(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrafficShift moves load between centers for a while, by weights and by moving shards, and takes everything back at its end. Its spec can't be changed. It runs once, after an operator has approved its plan.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is declared by the operator.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TrafficShiftSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TrafficShiftStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.TrafficShiftSpec{}.OpenAPIModelName(), v1alpha1.TrafficShiftStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrafficShiftList is a list of TrafficShifts.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.TrafficShift{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.TrafficShift{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrafficShiftSpec says what moves, and when.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"timeZone": {
+						SchemaProps: spec.SchemaProps{
+							Description: "timeZone is the zone of start and end, such as Asia/Shanghai. It is needed for times without an offset.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"start": {
+						SchemaProps: spec.SchemaProps{
+							Description: "start is when autoscalers learn the planned load and the ramp begins, such as 2027-11-10T20:00. It is stored with its offset, as 2027-11-10T20:00:00+08:00. Empty: at the approval. A shift that can't begin within 10 minutes after its start is dropped.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"end": {
+						SchemaProps: spec.SchemaProps{
+							Description: "end is when everything goes back. It has the same form as start.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services are the services whose load moves. Each needs a ServicePolicy with spec.capacity.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftService{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"weights": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weights has the percentage of the calls that each Center gets after the ramp. Each is at least 1, and their sum is 100. A center that has calls and is not listed keeps 1 %. For a service with units, weights choose only among the active cells of a unit.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"ramp": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ramp says how fast the weights change.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.Ramp{}.OpenAPIModelName()),
+						},
+					},
+					"moves": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "moves are moves of shards, as in a Switchover. They are done before the ramp, and undone at the end. Primaries of stores stay.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Move{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"checks": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "checks judge each step. If one is bad, all weights go back. If one is unknown, the ramp waits.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftCheck{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"end", "services"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Move{}.OpenAPIModelName(), v1alpha1.Ramp{}.OpenAPIModelName(), v1alpha1.ShiftCheck{}.OpenAPIModelName(), v1alpha1.ShiftService{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TrafficShiftStatus is the observed part of a TrafficShift.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash is the hash of the spec and of the shards that move. An approval must contain it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"plan": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "plan lists the shards that move out. The same shards move back.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.PlannedMove{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"approvedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approvedBy is the operator who approved the plan.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"approvedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approvedAt is the time of the approval.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"sequence": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sequence counts the changes of the state.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the progress of the shift.\n\nPossible enum values:\n - `\"Done\"` has ended, and has no effect any more.\n - `\"InForce\"` has reached its weights. The checks go on.\n - `\"Missed\"` has ended without moving anything, because it could not begin in time.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Preparing\"` has told autoscalers the planned load. It waits for instances, and moves the shards.\n - `\"Ramping\"` changes the weights step by step.\n - `\"Returning\"` takes weights and shards back, because the end has come.\n - `\"RolledBack\"` has taken the weights back, as far as there is room. It waits for an operator, or for its end.\n - `\"Scheduled\"` is approved, and waits for its start.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Done", "InForce", "Missed", "Planned", "Preparing", "Ramping", "Returning", "RolledBack", "Scheduled"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what the shift did last, or what it waits for. \"pentad shift explain\" shows the present reason.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"step": {
+						SchemaProps: spec.SchemaProps{
+							Description: "step counts the changes of weights and drops.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services has the weights and drops in force, and the planned load.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftedService{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"shards": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shards says how far the moves of shards are.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ShiftedShards{}.OpenAPIModelName()),
+						},
+					},
+					"forced": {
+						SchemaProps: spec.SchemaProps{
+							Description: "forced says that an operator has ended the shift by force. It then waits for nothing, and moves no shards.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"history": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "history has the last 100 changes, by the clock of the server that proposed each.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftEvent{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
 	}
 }
 
@@ -7694,6 +9882,48 @@ func schema_pentaddev_pentad_crds_v1alpha1_Withdrawals(ref common.ReferenceCallb
 							Default:     50,
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ZooKeeperRegistry(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ZooKeeperRegistry has the settings of a Registry of the type ZooKeeper.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"layout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "layout says which nodes are the instances. The default is DubboInterfaces.\n\nPossible enum values:\n - `\"DubboApplications\"` has a service for each application of Dubbo 3. Its interfaces are aliases. It can only be imported.\n - `\"DubboInterfaces\"` has a service for each interface, group and version. Dubbo 2 registers in this way, and by default Dubbo 3 does too.\n - `\"SpringCloud\"` has a service for each application of Spring Cloud ZooKeeper, or of Curator's service discovery.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"DubboApplications", "DubboInterfaces", "SpringCloud"},
+						},
+					},
+					"dubboRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "dubboRoot is the node with Dubbo's interfaces, and with their mapping to applications. Dubbo calls it the group of the registry. The default is /dubbo.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"servicesRoot": {
+						SchemaProps: spec.SchemaProps{
+							Description: "servicesRoot is the node with the applications of Dubbo or Spring Cloud. The default is /services.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"protocol": {
+						SchemaProps: spec.SchemaProps{
+							Description: "protocol is the protocol of the Dubbo providers that are imported and exported, such as tri. The default is dubbo.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 				},

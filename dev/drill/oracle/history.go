@@ -29,6 +29,12 @@ type Bounds struct {
 	// Disaster's approval until writes succeed again: T and two seconds.
 	Planned  time.Duration `json:"planned"`
 	Disaster time.Duration `json:"disaster"`
+	// Rollback limits the time from a bad release to the last call that reaches it. Relief limits the time from a region's death until
+	// the load fits the other regions.
+	Rollback time.Duration `json:"rollback"`
+	Relief   time.Duration `json:"relief"`
+	// Overhead limits how much longer than the databases' own work a planned switchover may leave a store without writes.
+	Overhead time.Duration `json:"overhead"`
 }
 
 // DefaultBounds returns the project's promises.
@@ -36,7 +42,8 @@ func DefaultBounds() Bounds {
 	return Bounds{
 		Removal: time.Second, Settle: 3 * time.Second, Starved: 3 * time.Second,
 		ErrorRatio: 0.001, Spread: 100 * time.Millisecond, Write: 2 * time.Second, Region: 5 * time.Second,
-		Planned: time.Second, Disaster: 7 * time.Second,
+		Planned: time.Second, Disaster: 7 * time.Second, Rollback: 10 * time.Second, Relief: 30 * time.Second,
+		Overhead: 300 * time.Millisecond,
 	}
 }
 
@@ -66,6 +73,10 @@ type History struct {
 	Sharded []string
 	// Units is nil if the story has no units.
 	Units *UnitHistory
+	// Sale is nil if the story is no sale. A sale has its own rules, and those of units.
+	Sale *SaleHistory
+	// Bank is nil if the story has no real databases. Such a story has its own rules.
+	Bank *BankHistory
 }
 
 // ClientLife is the life of a load generator.

@@ -32,7 +32,7 @@ const (
 	RuleSeen          = "enough was seen to judge"
 )
 
-// Rules returns all rules, in the order of the report. Those from RulePlanned on are about speed.
+// Rules returns the rules in the order of the report, without the rules for a sale and a bank. The rules from RulePlanned on are about speed.
 func Rules() []string {
 	return []string{
 		RuleWritten, RuleOneWriter, RuleGuards, RuleShopWritten, RuleShopOneWriter, RuleRemoved, RuleStarved, RuleLost, RuleUnequal,
@@ -79,12 +79,17 @@ type Verdict struct {
 // Judge compares a history with the bounds.
 func Judge(h History, b Bounds) Verdict {
 	x := newIndex(h)
-	accounts := x.account()
-	v := Verdict{Pass: true, Fast: true, Accounts: accounts}
-	promises := []Finding{
-		x.removed(b), x.starved(b), lost(h), unequal(h), errorRatio(accounts, b), reach(h), steps(h), seen(h),
+	v := Verdict{Pass: true, Fast: true, Accounts: x.account()}
+	var promises, speeds []Finding
+	switch {
+	case h.Sale != nil:
+		promises, speeds = judgeSale(h, b)
+	case h.Bank != nil:
+		promises, speeds = judgeBank(h, b)
+	default:
+		promises = []Finding{x.removed(b), x.starved(b), lost(h), unequal(h), errorRatio(v.Accounts, b), reach(h), steps(h), seen(h)}
+		speeds = []Finding{spread(h, b), write(h, RuleWrite, false, b.Write), write(h, RuleRegion, true, b.Region)}
 	}
-	speeds := []Finding{spread(h, b), write(h, RuleWrite, false, b.Write), write(h, RuleRegion, true, b.Region)}
 	if u := h.Units; u != nil {
 		v.Outages = outages(*u)
 		if u.Shop != nil {
@@ -93,7 +98,10 @@ func Judge(h History, b Bounds) Verdict {
 		}
 		promises = append([]Finding{written(*u), oneWriter(*u), admitted(*u)}, promises...)
 		unitsSeen(&promises[len(promises)-1], *u)
-		speeds = append([]Finding{unavailable(*u, v.Outages, b), recovered(*u, v.Outages, b)}, speeds...)
+		if h.Sale == nil { // a sale has no Disaster switchover
+			speeds = append([]Finding{recovered(*u, v.Outages, b)}, speeds...)
+		}
+		speeds = append([]Finding{unavailable(*u, v.Outages, b)}, speeds...)
 	}
 	for _, f := range promises {
 		f.Pass = f.Violations == 0

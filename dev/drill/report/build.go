@@ -28,6 +28,8 @@ type Input struct {
 	Marks       []Event
 	// Detections contains the times from an instance's sudden death to the last data plane.
 	Detections []time.Duration
+	// Plan is the plan of a sale, as the operator saw it.
+	Plan string
 }
 
 // Span is a step with its times.
@@ -57,7 +59,8 @@ func Build(in Input) Report {
 			Requests: len(in.History.Requests), Failed: a.Failed(), InFlight: a.InFlight, Unknown: a.Unknown, Sharded: a.Sharded,
 			Spread: Distribute(oracle.Spreads(in.History.Changes)), Detection: Distribute(in.Detections),
 			Writes: Distribute(writeTimes(in.History.Writes)),
-			Units:  buildUnits(in.History.Units, in.Verdict.Outages), Gateways: buildGateways(in.History.Units),
+			Units:  buildUnits(in.History.Units, in.Verdict.Outages), Gateways: buildGateways(in.History.Units), Sale: b.sale(),
+			Bank: buildBank(in.History.Bank),
 		},
 	}
 	if n := a.OK + a.Failed(); n > 0 {

@@ -24,6 +24,8 @@ func (r Report) HTML(w io.Writer) error {
 		"add":      func(a, b int) int { return a + b },
 		"slowest":  slowest,
 		"pictures": picture,
+		"sale":     salePicture,
+		"bank":     bankPicture,
 		"strength": strength,
 		"causes":   func(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) },
 	}).Parse(page)

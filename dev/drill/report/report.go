@@ -41,6 +41,10 @@ type Load struct {
 	// shard.
 	Rate   float64 `json:"rate"`
 	Writes float64 `json:"writes"`
+	// Peak is the highest load of a sale, in calls a second. Rate does not apply to these calls.
+	Peak int `json:"peak,omitempty"`
+	// Transfers is the number of transfers a second to each store of a bank. Such a story has no other load.
+	Transfers int `json:"transfers,omitempty"`
 }
 
 // Figures contains the main figures of the drill.
@@ -64,6 +68,10 @@ type Figures struct {
 	Units *Units `json:"units,omitempty"`
 	// Gateways is missing if the drill ran without them.
 	Gateways *Gateways `json:"gateways,omitempty"`
+	// Sale is missing if the story is no sale.
+	Sale *Sale `json:"sale,omitempty"`
+	// Bank is missing if the story has no real databases.
+	Bank *Bank `json:"bank,omitempty"`
 }
 
 // Distribution summarizes durations, in milliseconds.
@@ -146,6 +154,8 @@ const (
 	MarkStart  = "start"  // a process started
 	MarkLeader = "leader" // there is a new leader
 	MarkPolicy = "policy" // a step wrote intent
+	MarkStory  = "story"  // an event of a sale, with a short text
+	MarkStep   = "step"   // a TrafficShift changed weights or drops
 )
 
 // Change is a change of an endpoint.

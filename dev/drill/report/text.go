@@ -93,6 +93,8 @@ func (r Report) Text(w io.Writer) error {
 			fmt.Fprintf(&b, "       %s\n", note)
 		}
 	}
+	r.Figures.Sale.text(&b)
+	r.Figures.Bank.text(&b)
 	r.Figures.Units.text(&b)
 	r.Figures.Gateways.text(&b)
 	b.WriteByte('\n')
@@ -124,7 +126,13 @@ func (r Report) Text(w io.Writer) error {
 
 // String describes the load in words.
 func (l Load) String() string {
+	if l.Transfers > 0 {
+		return fmt.Sprintf("up to %d transfers a second to each store", l.Transfers)
+	}
 	text := fmt.Sprintf("%.1f requests a second from each client to each service", l.Rate)
+	if l.Peak > 0 {
+		text = fmt.Sprintf("%d calls a second at the peak", l.Peak)
+	}
 	if l.Writes > 0 {
 		text += fmt.Sprintf(", %.1f writes for each shard", l.Writes)
 	}

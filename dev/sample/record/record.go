@@ -15,6 +15,8 @@ const (
 	Ended = "end"
 	// Applied means that the endpoints from which the client chooses have changed.
 	Applied = "applied"
+	// Stalled means that the process did not run from At to End, because the machine was busy.
+	Stalled = "stall"
 	// Closed is the last line of a file if the process stopped in order. If it is missing, the process died.
 	Closed = "close"
 )
@@ -31,6 +33,10 @@ const (
 	CauseDeadline = "deadline exceeded"
 	// CauseAnswer means that the server answered with an error.
 	CauseAnswer = "error answered"
+	// CauseDropped means that the client's data plane or a gateway dropped the request, as xDS told it to.
+	CauseDropped = "dropped by plan"
+	// CauseOverloaded means that the adaptive limit of an instance refused the request.
+	CauseOverloaded = "refused by the instance's limit"
 	// CauseOther means that none of the others applies.
 	CauseOther = "other"
 )
@@ -59,6 +65,9 @@ type Line struct {
 	// Write contains the additional fields of a write.
 	Write
 
+	// Sale contains the additional fields of a call in a sale.
+	Sale
+
 	// Addresses contains the client's endpoints in an Applied line.
 	Addresses []string `json:"addresses,omitempty"`
 
@@ -67,6 +76,20 @@ type Line struct {
 	Region string `json:"region,omitempty"`
 	PID    int    `json:"pid,omitempty"`
 }
+
+// Sale contains the additional fields of a call in a sale. If an instance failed such a call, Center and Instance identify it.
+type Sale struct {
+	// Importance is 1 to 4. It is 0 for all other requests.
+	Importance int `json:"importance,omitempty"`
+	// Way is WayGateway or WayDirect. It is empty if the client's own data plane routed the call.
+	Way string `json:"way,omitempty"`
+}
+
+// The ways of calls that the client's own data plane doesn't route.
+const (
+	WayGateway = "gateway"
+	WayDirect  = "direct"
+)
 
 // Write contains the additional fields of a write.
 type Write struct {
@@ -104,6 +127,7 @@ type Request struct {
 	// Code is the gRPC status. It is empty for OK, and has no meaning while Open is true.
 	Code, Cause, Error string
 	Write
+	Sale
 	// Open says that the request never ended: its client died, or still waits.
 	Open bool
 }

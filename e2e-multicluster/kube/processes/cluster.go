@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,8 +27,15 @@ import (
 
 // Names of the processes.
 const (
-	apiServer, controllers, proxy, dns = "kube-apiserver", "controllers", "kube-proxy", "coredns"
+	apiServer, controllers, proxy, dns = "kube-apiserver", "kube-controller-manager", "kube-proxy", "coredns"
 )
+
+// controllerFlags select the controllers that tests need. The others would look for volumes, clouds and the leases of kubelets.
+var controllerFlags = []string{
+	"--controllers=serviceaccount,root-ca-cert-publisher,endpointslice,deployment,replicaset,statefulset,daemonset,job," +
+		"clusterrole-aggregation,garbagecollector,namespace,horizontalpodautoscaling",
+	"--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=1000", "--horizontal-pod-autoscaler-sync-period=1s",
+}
 
 // token is the administrator's. Only this test's namespaces reach the API server.
 const token = "administrator"
@@ -83,7 +91,7 @@ func (c *Cluster) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.run(controllers, "--kubeconfig="+c.Kubeconfig(), "--root-ca-file="+c.certificate()); err != nil {
+	if err := c.run(controllers, slices.Concat(controllerFlags, []string{"--kubeconfig=" + c.Kubeconfig(), "--root-ca-file=" + c.certificate()})...); err != nil {
 		return err
 	}
 	if err := c.runNode(access); err != nil {
@@ -129,7 +137,7 @@ func (c *Cluster) device() string { return fmt.Sprintf("cluster%d", c.number) }
 func (c *Cluster) run(name string, flags ...string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p, err := startPart(c.net, c.provider.cfg.Program, c.dir, name, flags...)
+	p, err := startPart(c.net, c.provider.cfg.Programs, c.dir, name, flags...)
 	if err == nil {
 		c.parts[name] = p
 	}
@@ -187,7 +195,10 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 		"--bind-address="+address, "--advertise-address="+address, "--secure-port=6443", "--cert-dir="+filepath.Dir(c.certificate()),
 		"--service-cluster-ip-range="+c.plan.services.String(), "--service-account-issuer=https://"+c.spec.Name+".test",
 		"--service-account-signing-key-file="+key, "--service-account-key-file="+key, "--token-auth-file="+c.path("tokens.csv"),
-		"--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP", "--allow-privileged"); err != nil {
+		"--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP", "--allow-privileged",
+		"--proxy-client-cert-file="+c.provider.path(frontProxyCert), "--proxy-client-key-file="+c.provider.path(frontProxyKey),
+		"--requestheader-client-ca-file="+c.provider.path(frontProxyCert), "--requestheader-allowed-names="+frontProxyName,
+		"--requestheader-username-headers=X-Remote-User", "--requestheader-group-headers=X-Remote-Group"); err != nil {
 		return err
 	}
 	return c.until(ctx, func() error {

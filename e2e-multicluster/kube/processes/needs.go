@@ -13,11 +13,11 @@ import (
 	"pentad.dev/pentad/process/suite"
 )
 
-// partsVariable names the folder into which `make e2e-deps` builds, if it is not the user's cache folder.
+// partsVariable names the folder into which `make e2e-deps` installs, if it is not the user's cache folder.
 const partsVariable = "PENTAD_E2E_DEPS"
 
-// Program returns the path of the program that runs the parts of a cluster. `make e2e-deps` builds it.
-func Program() (string, error) { return built("parts", "the software of Kubernetes clusters") }
+// Programs returns the path of the folder with the programs of a cluster. `make e2e-deps` fills it.
+func Programs() (string, error) { return built("programs", "the software of Kubernetes clusters") }
 
 // Conformance returns the path of the conformance suite of the Multi-Cluster Services API. `make e2e-deps` builds it.
 func Conformance() (string, error) { return built("conformance", "the conformance suite") }
@@ -40,7 +40,7 @@ func built(name, what string) (string, error) {
 
 // Missing says what can be installed or built, and is not there.
 func Missing() error {
-	_, err := Program()
+	_, err := Programs()
 	return errors.Join(suite.Command("ip", "iproute2"), suite.Command("nft", "nftables"), err)
 }
 

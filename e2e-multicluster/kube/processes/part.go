@@ -21,15 +21,15 @@ type part struct {
 	gone chan struct{}
 }
 
-// startPart starts a program with flags in a namespace. Its output is added to a log named after it.
-func startPart(ns *netns.Namespace, program, dir, name string, flags ...string) (*part, error) {
+// startPart starts a program of the folder programs with flags in a namespace. Its output is added to a log named after it.
+func startPart(ns *netns.Namespace, programs, dir, name string, flags ...string) (*part, error) {
 	p := &part{name: name, log: filepath.Join(dir, name+".log"), gone: make(chan struct{})}
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	p.cmd = exec.Command(program, append([]string{name}, flags...)...)
+	p.cmd = exec.Command(filepath.Join(programs, name), flags...)
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, log, log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a Ctrl-C is for the test alone
 	if err := ns.Start(p.cmd); err != nil {

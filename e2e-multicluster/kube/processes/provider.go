@@ -25,8 +25,8 @@ import (
 type Config struct {
 	// Dir is a folder for data and logs.
 	Dir string
-	// Program has the software of a cluster. Empty: what `make e2e-deps` has built.
-	Program string
+	// Programs is a folder with etcd, kube-apiserver, kube-controller-manager, kube-proxy and coredns. Empty: the folder of `make e2e-deps`.
+	Programs string
 }
 
 // Provider runs clusters. They share one etcd, in which each has its own prefix.
@@ -45,8 +45,8 @@ var _ kube.Provider = (*Provider)(nil)
 
 // New starts the clusters' etcd. The test must run inside [Run].
 func New(cfg Config) (_ *Provider, err error) {
-	if cfg.Program == "" {
-		if cfg.Program, err = Program(); err != nil {
+	if cfg.Programs == "" {
+		if cfg.Programs, err = Programs(); err != nil {
 			return nil, err
 		}
 	}
@@ -60,7 +60,10 @@ func New(cfg Config) (_ *Provider, err error) {
 	if err := writeKey(p.path("service-accounts.key")); err != nil {
 		return nil, err
 	}
-	p.etcd, err = startPart(p.hub, cfg.Program, cfg.Dir, "etcd", "--data-dir="+p.path("etcd"),
+	if err := writeFrontProxy(p.path(frontProxyCert), p.path(frontProxyKey)); err != nil {
+		return nil, err
+	}
+	p.etcd, err = startPart(p.hub, cfg.Programs, cfg.Dir, "etcd", "--data-dir="+p.path("etcd"),
 		"--listen-client-urls="+p.etcdURL(), "--advertise-client-urls="+p.etcdURL(),
 		"--listen-peer-urls=http://127.0.0.1:2380", "--initial-advertise-peer-urls=http://127.0.0.1:2380", "--initial-cluster=default=http://127.0.0.1:2380",
 		"--unsafe-no-fsync", "--quota-backend-bytes=4294967296", "--log-level=warn")

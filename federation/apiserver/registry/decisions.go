@@ -23,8 +23,8 @@ const maxReason = 1 << 10
 // planHash is the field in the state machine's error if an approval is for another plan.
 const planHash = "planHash"
 
-// decisionREST is a subresource of switchovers. A decision that is posted to it becomes a typed command. Only the state
-// machine decides whether the command is legal. The answer is the switchover after the command.
+// decisionREST is a subresource of switchovers or shifts. A decision that is posted to it becomes a typed command. Only the state
+// machine decides whether the command is legal. The answer is the object after the command.
 type decisionREST struct {
 	main *mainREST
 	// body returns an empty object of the posted type.
@@ -32,9 +32,8 @@ type decisionREST struct {
 	decide decision
 }
 
-// decision checks the posted object, and returns the command for the switchover as this server has it.
-type decision func(main *mainREST, ctx context.Context, body runtime.Object, s *v1alpha1.Switchover) (*intentpb.Command,
-	error)
+// decision checks the posted object, and returns the command for the object as this server has it.
+type decision func(main *mainREST, ctx context.Context, body runtime.Object, object v1alpha1.Object) (*intentpb.Command, error)
 
 var (
 	_ rest.NamedCreater    = (*decisionREST)(nil)
@@ -44,6 +43,10 @@ var (
 // decisions holds the functions for the actions of each kind, by kind and action.
 var decisions = map[string]map[string]decision{
 	v1alpha1.KindSwitchover: {"approve": (*mainREST).approve, "abort": (*mainREST).abort},
+	v1alpha1.KindTrafficShift: {
+		v1alpha1.ShiftApprove: decideShift(v1alpha1.ShiftApprove), v1alpha1.ShiftRollback: decideShift(v1alpha1.ShiftRollback),
+		v1alpha1.ShiftResume: decideShift(v1alpha1.ShiftResume), v1alpha1.ShiftEnd: decideShift(v1alpha1.ShiftEnd),
+	},
 }
 
 // New implements rest.Storage.
@@ -56,7 +59,7 @@ func (r *decisionREST) Destroy() {}
 func (r *decisionREST) ProducesMIMETypes(string) []string { return nil }
 
 // ProducesObject implements rest.StorageMetadata.
-func (r *decisionREST) ProducesObject(string) any { return v1alpha1.Switchover{} }
+func (r *decisionREST) ProducesObject(string) any { return r.main.New() }
 
 // Create implements rest.NamedCreater.
 func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Object, validate rest.ValidateObjectFunc,
@@ -65,8 +68,11 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 	if err != nil {
 		return nil, err
 	}
-	switchover := obj.(*v1alpha1.Switchover)
-	command, err := r.decide(r.main, ctx, body, switchover)
+	command, err := r.decide(r.main, ctx, body, obj.(v1alpha1.Object))
+	if err != nil {
+		return nil, err
+	}
+	ignored, err := r.main.precheck(ctx, body, obj)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +82,7 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 		}
 	}
 	if len(options.DryRun) > 0 {
-		return switchover, nil
+		return obj, nil
 	}
 	result, err := r.main.refs.intent.Command(ctx, name, command)
 	if err != nil {
@@ -85,6 +91,7 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 	if len(result.Refused) > 0 {
 		return nil, r.refused(name, result)
 	}
+	r.main.reportIgnored(ctx, obj, ignored)
 	return r.after(ctx, name, result)
 }
 
@@ -100,7 +107,7 @@ func (r *decisionREST) refused(name string, result intent.Result) error {
 	return invalid
 }
 
-// after returns the switchover after the command.
+// after returns the object after the command.
 func (r *decisionREST) after(ctx context.Context, name string, result intent.Result) (runtime.Object, error) {
 	if result.Current == nil {
 		return r.main.Get(ctx, name, &metav1.GetOptions{})
@@ -108,9 +115,8 @@ func (r *decisionREST) after(ctx context.Context, name string, result intent.Res
 	return r.main.decode(result.Current)
 }
 
-func (r *mainREST) approve(ctx context.Context, body runtime.Object, s *v1alpha1.Switchover) (*intentpb.Command,
-	error) {
-	approval := body.(*v1alpha1.SwitchoverApproval)
+func (r *mainREST) approve(ctx context.Context, body runtime.Object, object v1alpha1.Object) (*intentpb.Command, error) {
+	approval, s := body.(*v1alpha1.SwitchoverApproval), object.(*v1alpha1.Switchover)
 	if r.planted.AnyPlan.Active() {
 		approval.PlanHash = s.Status.PlanHash
 	}
@@ -135,8 +141,8 @@ func (r *mainREST) approve(ctx context.Context, body runtime.Object, s *v1alpha1
 	}}}, nil
 }
 
-func (r *mainREST) abort(ctx context.Context, body runtime.Object, s *v1alpha1.Switchover) (*intentpb.Command, error) {
-	reason := body.(*v1alpha1.SwitchoverAbort).Reason
+func (r *mainREST) abort(ctx context.Context, body runtime.Object, object v1alpha1.Object) (*intentpb.Command, error) {
+	reason, s := body.(*v1alpha1.SwitchoverAbort).Reason, object.(*v1alpha1.Switchover)
 	if len(reason) > maxReason {
 		return nil, r.invalid(s.Name, field.ErrorList{field.TooLong(field.NewPath("reason"), reason, maxReason)})
 	}

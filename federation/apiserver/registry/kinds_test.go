@@ -98,14 +98,14 @@ func TestTablesHaveTheMainColumns(t *testing.T) {
 				Replication: v1alpha1.ReplicationSynchronous,
 			}},
 			"Name=new Primary=<none> State=<none> Token=<none> Replication=Synchronous Switchover=<none> " +
-				"Members=sh-a,hz-a Permit=false Age=<unknown>",
+				"Members=sh-a,hz-a Permit=false Driver=webhook Age=<unknown>",
 		},
 		{
 			&v1alpha1.Store{ObjectMeta: metav1.ObjectMeta{Name: "s"}, Spec: v1alpha1.StoreSpec{
 				Primary: "sh-a", Replication: v1alpha1.ReplicationAsynchronous, HoldsPermit: true,
 			}, Status: v1alpha1.StoreStatus{Primary: "hz-a", State: v1alpha1.StoreClosed, Token: "7", Switchover: "x"}},
 			"Name=s Primary=hz-a State=Closed Token=7 Replication=Asynchronous Switchover=x Members=sh-a Permit=true " +
-				"Age=<unknown>",
+				"Driver=webhook Age=<unknown>",
 		},
 		{
 			&v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}},

@@ -39,6 +39,8 @@ type Config struct {
 	Services func() []string
 	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
 	DataPlanes v1alpha1.DataPlanes
+	// Precheck stops approvals while a check of a store is red.
+	Precheck Precheck
 	// Planted holds faults that tests switch on, to show that they detect them.
 	Planted Planted
 }
@@ -123,7 +125,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		Prefix:   "/" + v1alpha1.GroupName + "/" + names.Plural + "/",
 		Resource: v1alpha1.GroupVersion.WithResource(names.Plural),
 	}
-	refs := references{intent: state, permits: cfg.Permits, services: cfg.Services, planes: cfg.DataPlanes, planted: cfg.Planted}
+	refs := references{intent: state, permits: cfg.Permits, services: cfg.Services, planes: cfg.DataPlanes, precheck: cfg.Precheck, planted: cfg.Planted}
 	s := strategy{ObjectTyper: cfg.Scheme, NameGenerator: storagenames.SimpleNameGenerator, refs: refs}
 	attrs := func(obj runtime.Object) (labels.Set, fields.Set, error) {
 		object, ok := obj.(v1alpha1.Object)
@@ -161,13 +163,14 @@ type references struct {
 	permits  PermitBound
 	services func() []string
 	planes   v1alpha1.DataPlanes
+	precheck Precheck
 	planted  Planted
 }
 
 func (r references) lookup() v1alpha1.Lookup { return r.intent.Backend.State().View().Lookup() }
 
 // refusals returns the errors of an object that depend on other objects, such as references to missing ones. For a new
-// switchover without such errors, it also checks whether a plan is possible.
+// switchover or shift without such errors, it also checks whether a plan is possible.
 func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	tooMany := func(err *field.Error) bool { return err.Type == field.ErrorTypeTooMany }
 	if slices.ContainsFunc(v1alpha1.Validate(object), tooMany) { // it is refused anyway, and checking long lists takes long
@@ -184,6 +187,9 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	if ok && old == nil && len(errs) == 0 && len(v1alpha1.Validate(switchover)) == 0 &&
 		!r.planted.NoPreview.Active() {
 		return intent.Preview(view, switchover)
+	}
+	if shift, ok := object.(*v1alpha1.TrafficShift); ok && old == nil && len(errs) == 0 && len(v1alpha1.Validate(shift)) == 0 {
+		_, errs = intent.PlanShift(view, shift.Spec.Moves)
 	}
 	return errs
 }

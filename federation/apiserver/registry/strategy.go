@@ -65,7 +65,7 @@ func (s strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object)
 // Validate implements rest.RESTCreateStrategy.
 func (s strategy) Validate(ctx context.Context, obj runtime.Object) field.ErrorList {
 	object := obj.(v1alpha1.Object)
-	errs, _ := splitMissing(ctx, object, append(v1alpha1.Validate(object), s.refs.refusals(object, nil)...))
+	errs, _ := splitMissing(ctx, object, append(explainTimes(object, v1alpha1.Validate(object)), s.refs.refusals(object, nil)...))
 	errs = append(errs, s.refs.levelRefusals(ctx, object)...)
 	return shorten(errs)
 }

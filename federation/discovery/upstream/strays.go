@@ -56,7 +56,7 @@ func (s strays) remove() {
 }
 
 // sources returns the sources that the agent has configured. They are known only while the agent is connected, has sent
-// its ids, and has read all sources. Before that, a source may be about to replace another one.
+// its ids, knows its Registries, and has read all sources. Before that, a source may be about to replace another one.
 func (s strays) sources() (named map[string]bool, known bool) {
 	reports, ok := s.set.Get(model.ReportsFeed(s.own))
 	if !ok || !reports.Home() || reports.Stale() {
@@ -64,7 +64,10 @@ func (s strays) sources() (named map[string]bool, known bool) {
 	}
 	named = map[string]bool{}
 	for r := range reports.All() {
-		known = known || r.Kind == model.KindAgent
+		if r.Kind == model.KindAgent {
+			agent, err := model.DecodeAgent(r.Key, r.Value)
+			known = err == nil && !agent.GetRegistriesUnknown()
+		}
 		if r.Kind != model.KindSourceReport {
 			continue
 		}

@@ -46,6 +46,7 @@ func TestFeedsOfTheOwnClusterThatNoSourceHasAreRemoved(t *testing.T) {
 	all := set.IDs()
 	for name, reports := range map[string][]feed.Change{
 		"an agent of an earlier build":   {report(modelpb.SourceState_SOURCE_STATE_READ)},
+		"unknown Registries":             {record(model.KindAgent, model.AgentKey, &modelpb.Agent{Installation: "i", Run: "r", RegistriesUnknown: true})},
 		"a source that has not answered": {agent, report(modelpb.SourceState_SOURCE_STATE_WAITING)},
 	} {
 		write(model.ReportsFeed("own"), true, reports...)

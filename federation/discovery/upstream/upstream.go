@@ -6,6 +6,7 @@ package upstream
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -125,17 +126,18 @@ func (u *Upstream) Status() []feed.PeerStatus { return u.follower.Status() }
 // and its writers have confirmed it. A writer may be gone, so after a while Ready no longer requires the confirmation.
 // With fewer copies, existing endpoints would be withdrawn.
 func (u *Upstream) Ready() error {
-	if u.ready.Load() {
-		return nil
+	if !u.ready.Load() && !u.Current() {
+		return discovery.ErrNotReady
 	}
+	u.ready.Store(true)
+	return nil
+}
+
+// Current reports whether everything that a connected server announced has arrived, as Ready requires it without a last
+// known good state. It is false for a moment while a change is on its way.
+func (u *Upstream) Current() bool {
 	patient := time.Since(u.opened) < confirmTimeout
-	for _, peer := range u.follower.Status() {
-		if peer.Connected && u.holds(peer, patient) {
-			u.ready.Store(true)
-			return nil
-		}
-	}
-	return discovery.ErrNotReady
+	return slices.ContainsFunc(u.follower.Status(), func(peer feed.PeerStatus) bool { return peer.Connected && u.holds(peer, patient) })
 }
 
 // holds reports whether everything that a server announced has arrived. If confirmed is true, the writers must also

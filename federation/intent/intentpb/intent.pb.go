@@ -219,6 +219,9 @@ type Command struct {
 	//	*Command_NoteCertificate
 	//	*Command_UseCertificate
 	//	*Command_SetRevocation
+	//	*Command_StepShift
+	//	*Command_DecideShift
+	//	*Command_SetMeasured
 	Operation     isCommand_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -518,6 +521,33 @@ func (x *Command) GetSetRevocation() *SetRevocation {
 	return nil
 }
 
+func (x *Command) GetStepShift() *StepShift {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_StepShift); ok {
+			return x.StepShift
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDecideShift() *DecideShift {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_DecideShift); ok {
+			return x.DecideShift
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSetMeasured() *SetMeasured {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_SetMeasured); ok {
+			return x.SetMeasured
+		}
+	}
+	return nil
+}
+
 type isCommand_Operation interface {
 	isCommand_Operation()
 }
@@ -633,6 +663,18 @@ type Command_SetRevocation struct {
 	SetRevocation *SetRevocation `protobuf:"bytes,29,opt,name=set_revocation,json=setRevocation,proto3,oneof"`
 }
 
+type Command_StepShift struct {
+	StepShift *StepShift `protobuf:"bytes,30,opt,name=step_shift,json=stepShift,proto3,oneof"`
+}
+
+type Command_DecideShift struct {
+	DecideShift *DecideShift `protobuf:"bytes,31,opt,name=decide_shift,json=decideShift,proto3,oneof"`
+}
+
+type Command_SetMeasured struct {
+	SetMeasured *SetMeasured `protobuf:"bytes,32,opt,name=set_measured,json=setMeasured,proto3,oneof"`
+}
+
 func (*Command_Create) isCommand_Operation() {}
 
 func (*Command_Update) isCommand_Operation() {}
@@ -687,6 +729,195 @@ func (*Command_UseCertificate) isCommand_Operation() {}
 
 func (*Command_SetRevocation) isCommand_Operation() {}
 
+func (*Command_StepShift) isCommand_Operation() {}
+
+func (*Command_DecideShift) isCommand_Operation() {}
+
+func (*Command_SetMeasured) isCommand_Operation() {}
+
+// StepShift replaces the state of a TrafficShift. The leader proposes it.
+type StepShift struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shift string                 `protobuf:"bytes,1,opt,name=shift,proto3" json:"shift,omitempty"`
+	Uid   string                 `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	// sequence is the status.sequence that the step follows. So a step that was computed from an older state is refused.
+	Sequence int64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// state is the JSON of a v1alpha1.ShiftState.
+	State []byte `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	// switchover is the JSON of the Switchover that the state names, if it names a new one. The same entry creates and approves it.
+	Switchover []byte `protobuf:"bytes,5,opt,name=switchover,proto3" json:"switchover,omitempty"`
+	// waits says that only the message changes, to what the shift waits for. The history gets no entry.
+	Waits         bool `protobuf:"varint,6,opt,name=waits,proto3" json:"waits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepShift) Reset() {
+	*x = StepShift{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepShift) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepShift) ProtoMessage() {}
+
+func (x *StepShift) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepShift.ProtoReflect.Descriptor instead.
+func (*StepShift) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StepShift) GetShift() string {
+	if x != nil {
+		return x.Shift
+	}
+	return ""
+}
+
+func (x *StepShift) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *StepShift) GetSequence() int64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *StepShift) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *StepShift) GetSwitchover() []byte {
+	if x != nil {
+		return x.Switchover
+	}
+	return nil
+}
+
+func (x *StepShift) GetWaits() bool {
+	if x != nil {
+		return x.Waits
+	}
+	return false
+}
+
+// DecideShift is a decision of an operator about a TrafficShift.
+type DecideShift struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shift string                 `protobuf:"bytes,1,opt,name=shift,proto3" json:"shift,omitempty"`
+	Uid   string                 `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	// action is approve, rollback, resume or end.
+	Action        string `protobuf:"bytes,3,opt,name=action,proto3" json:"action,omitempty"`
+	PlanHash      string `protobuf:"bytes,4,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
+	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	Force         bool   `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DecideShift) Reset() {
+	*x = DecideShift{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DecideShift) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DecideShift) ProtoMessage() {}
+
+func (x *DecideShift) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DecideShift.ProtoReflect.Descriptor instead.
+func (*DecideShift) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DecideShift) GetShift() string {
+	if x != nil {
+		return x.Shift
+	}
+	return ""
+}
+
+func (x *DecideShift) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *DecideShift) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *DecideShift) GetPlanHash() string {
+	if x != nil {
+		return x.PlanHash
+	}
+	return ""
+}
+
+func (x *DecideShift) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *DecideShift) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DecideShift) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 // Create stores a new object.
 type Create struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -700,7 +931,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -712,7 +943,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -725,7 +956,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{1}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Create) GetKind() string {
@@ -762,7 +993,7 @@ type Update struct {
 
 func (x *Update) Reset() {
 	*x = Update{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -774,7 +1005,7 @@ func (x *Update) String() string {
 func (*Update) ProtoMessage() {}
 
 func (x *Update) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -787,7 +1018,7 @@ func (x *Update) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Update.ProtoReflect.Descriptor instead.
 func (*Update) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{2}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Update) GetKind() string {
@@ -832,7 +1063,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -844,7 +1075,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +1088,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{3}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Delete) GetKind() string {
@@ -902,7 +1133,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -914,7 +1145,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -927,7 +1158,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{4}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Approve) GetSwitchover() string {
@@ -970,7 +1201,7 @@ type Abort struct {
 
 func (x *Abort) Reset() {
 	*x = Abort{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1213,7 @@ func (x *Abort) String() string {
 func (*Abort) ProtoMessage() {}
 
 func (x *Abort) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1226,7 @@ func (x *Abort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Abort.ProtoReflect.Descriptor instead.
 func (*Abort) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{5}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Abort) GetSwitchover() string {
@@ -1030,7 +1261,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1273,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1286,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{6}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Freeze) GetSwitchover() string {
@@ -1082,7 +1313,7 @@ type AckFreeze struct {
 
 func (x *AckFreeze) Reset() {
 	*x = AckFreeze{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1094,7 +1325,7 @@ func (x *AckFreeze) String() string {
 func (*AckFreeze) ProtoMessage() {}
 
 func (x *AckFreeze) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1107,7 +1338,7 @@ func (x *AckFreeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckFreeze.ProtoReflect.Descriptor instead.
 func (*AckFreeze) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{7}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AckFreeze) GetAcks() []*FreezeAck {
@@ -1128,7 +1359,7 @@ type FreezeAck struct {
 
 func (x *FreezeAck) Reset() {
 	*x = FreezeAck{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1140,7 +1371,7 @@ func (x *FreezeAck) String() string {
 func (*FreezeAck) ProtoMessage() {}
 
 func (x *FreezeAck) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1153,7 +1384,7 @@ func (x *FreezeAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAck.ProtoReflect.Descriptor instead.
 func (*FreezeAck) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{8}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FreezeAck) GetSession() string {
@@ -1184,7 +1415,7 @@ type WaitedOut struct {
 
 func (x *WaitedOut) Reset() {
 	*x = WaitedOut{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1196,7 +1427,7 @@ func (x *WaitedOut) String() string {
 func (*WaitedOut) ProtoMessage() {}
 
 func (x *WaitedOut) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1209,7 +1440,7 @@ func (x *WaitedOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitedOut.ProtoReflect.Descriptor instead.
 func (*WaitedOut) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{9}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WaitedOut) GetSwitchover() string {
@@ -1250,7 +1481,7 @@ type StoreReports struct {
 
 func (x *StoreReports) Reset() {
 	*x = StoreReports{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1262,7 +1493,7 @@ func (x *StoreReports) String() string {
 func (*StoreReports) ProtoMessage() {}
 
 func (x *StoreReports) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1275,7 +1506,7 @@ func (x *StoreReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReports.ProtoReflect.Descriptor instead.
 func (*StoreReports) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{10}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StoreReports) GetReports() []*StoreReport {
@@ -1304,7 +1535,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1316,7 +1547,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1329,7 +1560,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{11}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StoreReport) GetStore() string {
@@ -1406,7 +1637,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1649,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1662,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{12}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Commit) GetSwitchover() string {
@@ -1461,7 +1692,7 @@ type Converged struct {
 
 func (x *Converged) Reset() {
 	*x = Converged{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1704,7 @@ func (x *Converged) String() string {
 func (*Converged) ProtoMessage() {}
 
 func (x *Converged) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1717,7 @@ func (x *Converged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Converged.ProtoReflect.Descriptor instead.
 func (*Converged) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{13}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Converged) GetSwitchover() string {
@@ -1520,7 +1751,7 @@ type OpenSession struct {
 
 func (x *OpenSession) Reset() {
 	*x = OpenSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1763,7 @@ func (x *OpenSession) String() string {
 func (*OpenSession) ProtoMessage() {}
 
 func (x *OpenSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1776,7 @@ func (x *OpenSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSession.ProtoReflect.Descriptor instead.
 func (*OpenSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{14}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *OpenSession) GetSession() *Session {
@@ -1565,7 +1796,7 @@ type CloseSession struct {
 
 func (x *CloseSession) Reset() {
 	*x = CloseSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1808,7 @@ func (x *CloseSession) String() string {
 func (*CloseSession) ProtoMessage() {}
 
 func (x *CloseSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1821,7 @@ func (x *CloseSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSession.ProtoReflect.Descriptor instead.
 func (*CloseSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{15}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CloseSession) GetId() string {
@@ -1611,7 +1842,7 @@ type RemoveSession struct {
 
 func (x *RemoveSession) Reset() {
 	*x = RemoveSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +1854,7 @@ func (x *RemoveSession) String() string {
 func (*RemoveSession) ProtoMessage() {}
 
 func (x *RemoveSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +1867,7 @@ func (x *RemoveSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSession.ProtoReflect.Descriptor instead.
 func (*RemoveSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{16}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RemoveSession) GetId() string {
@@ -1670,7 +1901,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1913,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1926,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{17}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Session) GetId() string {
@@ -1766,7 +1997,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +2009,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +2022,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{18}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Server) GetName() string {
@@ -1881,7 +2112,7 @@ type SetServer struct {
 
 func (x *SetServer) Reset() {
 	*x = SetServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1893,7 +2124,7 @@ func (x *SetServer) String() string {
 func (*SetServer) ProtoMessage() {}
 
 func (x *SetServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1906,7 +2137,7 @@ func (x *SetServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetServer.ProtoReflect.Descriptor instead.
 func (*SetServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{19}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetServer) GetServer() *Server {
@@ -1928,7 +2159,7 @@ type JoinServer struct {
 
 func (x *JoinServer) Reset() {
 	*x = JoinServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2171,7 @@ func (x *JoinServer) String() string {
 func (*JoinServer) ProtoMessage() {}
 
 func (x *JoinServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2184,7 @@ func (x *JoinServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinServer.ProtoReflect.Descriptor instead.
 func (*JoinServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{20}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JoinServer) GetServer() *Server {
@@ -1981,7 +2212,7 @@ type RemoveServer struct {
 
 func (x *RemoveServer) Reset() {
 	*x = RemoveServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2224,7 @@ func (x *RemoveServer) String() string {
 func (*RemoveServer) ProtoMessage() {}
 
 func (x *RemoveServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2237,7 @@ func (x *RemoveServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServer.ProtoReflect.Descriptor instead.
 func (*RemoveServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{21}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemoveServer) GetName() string {
@@ -2036,7 +2267,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2279,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2292,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{22}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CreateToken) GetToken() []byte {
@@ -2102,7 +2333,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2345,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2358,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{23}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Token) GetToken() []byte {
@@ -2183,7 +2414,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2426,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2439,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{24}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RevokeToken) GetToken() []byte {
@@ -2228,7 +2459,7 @@ type CreateInvitation struct {
 
 func (x *CreateInvitation) Reset() {
 	*x = CreateInvitation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2471,7 @@ func (x *CreateInvitation) String() string {
 func (*CreateInvitation) ProtoMessage() {}
 
 func (x *CreateInvitation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2484,7 @@ func (x *CreateInvitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvitation.ProtoReflect.Descriptor instead.
 func (*CreateInvitation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{25}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CreateInvitation) GetInvitation() *Invitation {
@@ -2283,7 +2514,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2526,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2539,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{26}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Invitation) GetToken() []byte {
@@ -2368,7 +2599,7 @@ type NoteCertificate struct {
 
 func (x *NoteCertificate) Reset() {
 	*x = NoteCertificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2380,7 +2611,7 @@ func (x *NoteCertificate) String() string {
 func (*NoteCertificate) ProtoMessage() {}
 
 func (x *NoteCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2393,7 +2624,7 @@ func (x *NoteCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteCertificate.ProtoReflect.Descriptor instead.
 func (*NoteCertificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{27}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NoteCertificate) GetIdentity() string {
@@ -2442,7 +2673,7 @@ type Certificate struct {
 
 func (x *Certificate) Reset() {
 	*x = Certificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2685,7 @@ func (x *Certificate) String() string {
 func (*Certificate) ProtoMessage() {}
 
 func (x *Certificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2698,7 @@ func (x *Certificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certificate.ProtoReflect.Descriptor instead.
 func (*Certificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{28}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Certificate) GetKey() []byte {
@@ -2518,7 +2749,7 @@ type UseCertificate struct {
 
 func (x *UseCertificate) Reset() {
 	*x = UseCertificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2761,7 @@ func (x *UseCertificate) String() string {
 func (*UseCertificate) ProtoMessage() {}
 
 func (x *UseCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2774,7 @@ func (x *UseCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificate.ProtoReflect.Descriptor instead.
 func (*UseCertificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{29}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UseCertificate) GetIdentity() string {
@@ -2575,7 +2806,7 @@ type SetRevocation struct {
 
 func (x *SetRevocation) Reset() {
 	*x = SetRevocation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2818,7 @@ func (x *SetRevocation) String() string {
 func (*SetRevocation) ProtoMessage() {}
 
 func (x *SetRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2831,7 @@ func (x *SetRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRevocation.ProtoReflect.Descriptor instead.
 func (*SetRevocation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{30}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SetRevocation) GetIdentity() string {
@@ -2651,7 +2882,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2663,7 +2894,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2676,7 +2907,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{31}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Identity) GetIdentity() string {
@@ -2738,7 +2969,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +2981,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +2994,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{32}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -2786,7 +3017,7 @@ type SetLiveness struct {
 
 func (x *SetLiveness) Reset() {
 	*x = SetLiveness{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +3029,7 @@ func (x *SetLiveness) String() string {
 func (*SetLiveness) ProtoMessage() {}
 
 func (x *SetLiveness) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +3042,7 @@ func (x *SetLiveness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLiveness.ProtoReflect.Descriptor instead.
 func (*SetLiveness) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{33}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetLiveness) GetClusters() []*ClusterLiveness {
@@ -2840,7 +3071,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +3083,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +3096,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{34}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Held) GetReason() string {
@@ -2895,7 +3126,7 @@ type ClusterLiveness struct {
 
 func (x *ClusterLiveness) Reset() {
 	*x = ClusterLiveness{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2907,7 +3138,7 @@ func (x *ClusterLiveness) String() string {
 func (*ClusterLiveness) ProtoMessage() {}
 
 func (x *ClusterLiveness) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2920,7 +3151,7 @@ func (x *ClusterLiveness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLiveness.ProtoReflect.Descriptor instead.
 func (*ClusterLiveness) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{35}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClusterLiveness) GetCluster() string {
@@ -2962,7 +3193,7 @@ type SetConditions struct {
 
 func (x *SetConditions) Reset() {
 	*x = SetConditions{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2974,7 +3205,7 @@ func (x *SetConditions) String() string {
 func (*SetConditions) ProtoMessage() {}
 
 func (x *SetConditions) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2987,7 +3218,7 @@ func (x *SetConditions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConditions.ProtoReflect.Descriptor instead.
 func (*SetConditions) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{36}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetConditions) GetConditions() []*ReportedCondition {
@@ -3014,7 +3245,7 @@ type ReportedCondition struct {
 
 func (x *ReportedCondition) Reset() {
 	*x = ReportedCondition{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3026,7 +3257,7 @@ func (x *ReportedCondition) String() string {
 func (*ReportedCondition) ProtoMessage() {}
 
 func (x *ReportedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3039,7 +3270,7 @@ func (x *ReportedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportedCondition.ProtoReflect.Descriptor instead.
 func (*ReportedCondition) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{37}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReportedCondition) GetKind() string {
@@ -3091,6 +3322,253 @@ func (x *ReportedCondition) GetMessage() string {
 	return ""
 }
 
+// SetMeasured writes what switchovers cost their stores into status.measured. The leader proposes it.
+type SetMeasured struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Measurements  []*Measurement         `protobuf:"bytes,1,rep,name=measurements,proto3" json:"measurements,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMeasured) Reset() {
+	*x = SetMeasured{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMeasured) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMeasured) ProtoMessage() {}
+
+func (x *SetMeasured) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMeasured.ProtoReflect.Descriptor instead.
+func (*SetMeasured) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *SetMeasured) GetMeasurements() []*Measurement {
+	if x != nil {
+		return x.Measurements
+	}
+	return nil
+}
+
+// Measurement replaces the entry of one store in the status of one switchover.
+type Measurement struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Switchover string                 `protobuf:"bytes,1,opt,name=switchover,proto3" json:"switchover,omitempty"`
+	Uid        string                 `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Store      string                 `protobuf:"bytes,3,opt,name=store,proto3" json:"store,omitempty"`
+	// without_writes_us is the time in which the store took no writes. It is unset while that time is unknown.
+	WithoutWritesUs *int64        `protobuf:"varint,4,opt,name=without_writes_us,json=withoutWritesUs,proto3,oneof" json:"without_writes_us,omitempty"`
+	Lost            *MeasuredLoss `protobuf:"bytes,5,opt,name=lost,proto3" json:"lost,omitempty"`
+	// estimate must be unset if lost is set.
+	Estimate      *EstimatedLoss `protobuf:"bytes,6,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Measurement) Reset() {
+	*x = Measurement{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Measurement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Measurement) ProtoMessage() {}
+
+func (x *Measurement) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Measurement.ProtoReflect.Descriptor instead.
+func (*Measurement) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *Measurement) GetSwitchover() string {
+	if x != nil {
+		return x.Switchover
+	}
+	return ""
+}
+
+func (x *Measurement) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *Measurement) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *Measurement) GetWithoutWritesUs() int64 {
+	if x != nil && x.WithoutWritesUs != nil {
+		return *x.WithoutWritesUs
+	}
+	return 0
+}
+
+func (x *Measurement) GetLost() *MeasuredLoss {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *Measurement) GetEstimate() *EstimatedLoss {
+	if x != nil {
+		return x.Estimate
+	}
+	return nil
+}
+
+// MeasuredLoss describes the transactions that only the old primary had.
+type MeasuredLoss struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Transactions int64                  `protobuf:"varint,1,opt,name=transactions,proto3" json:"transactions,omitempty"`
+	Bytes        int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// uncounted says why they could not be counted.
+	Uncounted     string `protobuf:"bytes,3,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeasuredLoss) Reset() {
+	*x = MeasuredLoss{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeasuredLoss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeasuredLoss) ProtoMessage() {}
+
+func (x *MeasuredLoss) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeasuredLoss.ProtoReflect.Descriptor instead.
+func (*MeasuredLoss) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *MeasuredLoss) GetTransactions() int64 {
+	if x != nil {
+		return x.Transactions
+	}
+	return 0
+}
+
+func (x *MeasuredLoss) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *MeasuredLoss) GetUncounted() string {
+	if x != nil {
+		return x.Uncounted
+	}
+	return ""
+}
+
+// EstimatedLoss is the last lag that was reported before a Disaster.
+type EstimatedLoss struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	LagMs         int64                  `protobuf:"varint,1,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	Bytes         int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EstimatedLoss) Reset() {
+	*x = EstimatedLoss{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EstimatedLoss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EstimatedLoss) ProtoMessage() {}
+
+func (x *EstimatedLoss) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EstimatedLoss.ProtoReflect.Descriptor instead.
+func (*EstimatedLoss) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *EstimatedLoss) GetLagMs() int64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *EstimatedLoss) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
 // Reconcile continues the recovery of the stores after the intent was restored from an older state.
 type Reconcile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3104,7 +3582,7 @@ type Reconcile struct {
 
 func (x *Reconcile) Reset() {
 	*x = Reconcile{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3594,7 @@ func (x *Reconcile) String() string {
 func (*Reconcile) ProtoMessage() {}
 
 func (x *Reconcile) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3607,7 @@ func (x *Reconcile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconcile.ProtoReflect.Descriptor instead.
 func (*Reconcile) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{38}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Reconcile) GetTerm() uint64 {
@@ -3164,7 +3642,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3654,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3667,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{39}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Result) GetOk() bool {
@@ -3236,7 +3714,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3726,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3739,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{40}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Object) GetKind() string {
@@ -3314,7 +3792,7 @@ type FieldError struct {
 
 func (x *FieldError) Reset() {
 	*x = FieldError{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3804,7 @@ func (x *FieldError) String() string {
 func (*FieldError) ProtoMessage() {}
 
 func (x *FieldError) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3817,7 @@ func (x *FieldError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldError.ProtoReflect.Descriptor instead.
 func (*FieldError) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{41}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FieldError) GetType() string {
@@ -3393,7 +3871,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3405,7 +3883,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3418,7 +3896,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{42}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Frame) GetPart() isFrame_Part {
@@ -3594,7 +4072,7 @@ type Header struct {
 
 func (x *Header) Reset() {
 	*x = Header{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +4084,7 @@ func (x *Header) String() string {
 func (*Header) ProtoMessage() {}
 
 func (x *Header) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +4097,7 @@ func (x *Header) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Header.ProtoReflect.Descriptor instead.
 func (*Header) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Header) GetIncarnation() uint64 {
@@ -3711,7 +4189,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3723,7 +4201,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +4214,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Answer) GetId() []byte {
@@ -3763,7 +4241,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3775,7 +4253,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +4266,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ProposeRequest) GetCommand() []byte {
@@ -3810,7 +4288,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3822,7 +4300,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3835,7 +4313,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ProposeResponse) GetResult() []byte {
@@ -3860,7 +4338,7 @@ type ReadRevisionRequest struct {
 
 func (x *ReadRevisionRequest) Reset() {
 	*x = ReadRevisionRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +4350,7 @@ func (x *ReadRevisionRequest) String() string {
 func (*ReadRevisionRequest) ProtoMessage() {}
 
 func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +4363,7 @@ func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionRequest.ProtoReflect.Descriptor instead.
 func (*ReadRevisionRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
 }
 
 type ReadRevisionResponse struct {
@@ -3897,7 +4375,7 @@ type ReadRevisionResponse struct {
 
 func (x *ReadRevisionResponse) Reset() {
 	*x = ReadRevisionResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4387,7 @@ func (x *ReadRevisionResponse) String() string {
 func (*ReadRevisionResponse) ProtoMessage() {}
 
 func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4400,7 @@ func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionResponse.ProtoReflect.Descriptor instead.
 func (*ReadRevisionResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReadRevisionResponse) GetRevision() uint64 {
@@ -3940,7 +4418,7 @@ type ProgressRequest struct {
 
 func (x *ProgressRequest) Reset() {
 	*x = ProgressRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4430,7 @@ func (x *ProgressRequest) String() string {
 func (*ProgressRequest) ProtoMessage() {}
 
 func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4443,7 @@ func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressRequest.ProtoReflect.Descriptor instead.
 func (*ProgressRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
 }
 
 type ProgressResponse struct {
@@ -3977,7 +4455,7 @@ type ProgressResponse struct {
 
 func (x *ProgressResponse) Reset() {
 	*x = ProgressResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4467,7 @@ func (x *ProgressResponse) String() string {
 func (*ProgressResponse) ProtoMessage() {}
 
 func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4480,7 @@ func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressResponse.ProtoReflect.Descriptor instead.
 func (*ProgressResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ProgressResponse) GetSessions() []*SessionProgress {
@@ -4026,7 +4504,7 @@ type SessionProgress struct {
 
 func (x *SessionProgress) Reset() {
 	*x = SessionProgress{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4516,7 @@ func (x *SessionProgress) String() string {
 func (*SessionProgress) ProtoMessage() {}
 
 func (x *SessionProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4529,7 @@ func (x *SessionProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionProgress.ProtoReflect.Descriptor instead.
 func (*SessionProgress) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SessionProgress) GetSession() string {
@@ -4083,7 +4561,7 @@ type HearingRequest struct {
 
 func (x *HearingRequest) Reset() {
 	*x = HearingRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4573,7 @@ func (x *HearingRequest) String() string {
 func (*HearingRequest) ProtoMessage() {}
 
 func (x *HearingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4586,7 @@ func (x *HearingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingRequest.ProtoReflect.Descriptor instead.
 func (*HearingRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
 }
 
 // HearingResponse contains only durations on this server's monotonic clock, never times.
@@ -4132,7 +4610,7 @@ type HearingResponse struct {
 
 func (x *HearingResponse) Reset() {
 	*x = HearingResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4622,7 @@ func (x *HearingResponse) String() string {
 func (*HearingResponse) ProtoMessage() {}
 
 func (x *HearingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4635,7 @@ func (x *HearingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingResponse.ProtoReflect.Descriptor instead.
 func (*HearingResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *HearingResponse) GetUpMs() int64 {
@@ -4206,7 +4684,7 @@ type Checksum struct {
 
 func (x *Checksum) Reset() {
 	*x = Checksum{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4696,7 @@ func (x *Checksum) String() string {
 func (*Checksum) ProtoMessage() {}
 
 func (x *Checksum) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4709,7 @@ func (x *Checksum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checksum.ProtoReflect.Descriptor instead.
 func (*Checksum) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Checksum) GetRevision() uint64 {
@@ -4266,7 +4744,7 @@ type ConnectedMember struct {
 
 func (x *ConnectedMember) Reset() {
 	*x = ConnectedMember{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4756,7 @@ func (x *ConnectedMember) String() string {
 func (*ConnectedMember) ProtoMessage() {}
 
 func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4769,7 @@ func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectedMember.ProtoReflect.Descriptor instead.
 func (*ConnectedMember) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ConnectedMember) GetRole() string {
@@ -4349,7 +4827,7 @@ type ClusterHearing struct {
 
 func (x *ClusterHearing) Reset() {
 	*x = ClusterHearing{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4361,7 +4839,7 @@ func (x *ClusterHearing) String() string {
 func (*ClusterHearing) ProtoMessage() {}
 
 func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4374,7 +4852,7 @@ func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterHearing.ProtoReflect.Descriptor instead.
 func (*ClusterHearing) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ClusterHearing) GetCluster() string {
@@ -4408,7 +4886,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4898,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4911,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TransferLeadershipRequest) GetTo() string {
@@ -4451,7 +4929,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4941,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4954,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
 }
 
 type EnrolRequest struct {
@@ -4491,7 +4969,7 @@ type EnrolRequest struct {
 
 func (x *EnrolRequest) Reset() {
 	*x = EnrolRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +4981,7 @@ func (x *EnrolRequest) String() string {
 func (*EnrolRequest) ProtoMessage() {}
 
 func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +4994,7 @@ func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolRequest.ProtoReflect.Descriptor instead.
 func (*EnrolRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *EnrolRequest) GetServer() *Server {
@@ -4544,7 +5022,7 @@ type Expected struct {
 
 func (x *Expected) Reset() {
 	*x = Expected{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +5034,7 @@ func (x *Expected) String() string {
 func (*Expected) ProtoMessage() {}
 
 func (x *Expected) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4569,7 +5047,7 @@ func (x *Expected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expected.ProtoReflect.Descriptor instead.
 func (*Expected) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Expected) GetName() string {
@@ -4606,7 +5084,7 @@ type EnrolResponse struct {
 
 func (x *EnrolResponse) Reset() {
 	*x = EnrolResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +5096,7 @@ func (x *EnrolResponse) String() string {
 func (*EnrolResponse) ProtoMessage() {}
 
 func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +5109,7 @@ func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolResponse.ProtoReflect.Descriptor instead.
 func (*EnrolResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *EnrolResponse) GetServer() *Server {
@@ -4687,7 +5165,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4699,7 +5177,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4712,7 +5190,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *JoinRequest) GetServer() *Server {
@@ -4739,7 +5217,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +5229,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +5242,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *JoinResponse) GetCluster() string {
@@ -4790,7 +5268,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4802,7 +5280,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4815,7 +5293,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AnnounceRequest) GetServer() *Server {
@@ -4835,7 +5313,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4847,7 +5325,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4860,7 +5338,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AnnounceResponse) GetStanding() Standing {
@@ -4882,7 +5360,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +5372,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5385,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ChangeRequest) GetName() string {
@@ -4940,7 +5418,7 @@ type ChangeResponse struct {
 
 func (x *ChangeResponse) Reset() {
 	*x = ChangeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5430,7 @@ func (x *ChangeResponse) String() string {
 func (*ChangeResponse) ProtoMessage() {}
 
 func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5443,7 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ChangeResponse) GetMessage() string {
@@ -4983,7 +5461,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5473,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5486,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{74}
 }
 
 type MembersResponse struct {
@@ -5020,7 +5498,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5032,7 +5510,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5045,7 +5523,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MembersResponse) GetMembers() []*MemberState {
@@ -5073,7 +5551,7 @@ type MemberState struct {
 
 func (x *MemberState) Reset() {
 	*x = MemberState{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5563,7 @@ func (x *MemberState) String() string {
 func (*MemberState) ProtoMessage() {}
 
 func (x *MemberState) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5576,7 @@ func (x *MemberState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberState.ProtoReflect.Descriptor instead.
 func (*MemberState) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *MemberState) GetServer() *Server {
@@ -5147,7 +5625,7 @@ var File_federation_intent_intentpb_intent_proto protoreflect.FileDescriptor
 
 const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
-	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xaa\x0e\n" +
+	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xf0\x0f\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12-\n" +
 	"\x13proposed_at_unix_ms\x18\x02 \x01(\x03R\x10proposedAtUnixMs\x122\n" +
@@ -5183,8 +5661,29 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x11create_invitation\x18\x1a \x01(\v2\".pentad.intent.v1.CreateInvitationH\x00R\x10createInvitation\x12N\n" +
 	"\x10note_certificate\x18\x1b \x01(\v2!.pentad.intent.v1.NoteCertificateH\x00R\x0fnoteCertificate\x12K\n" +
 	"\x0fuse_certificate\x18\x1c \x01(\v2 .pentad.intent.v1.UseCertificateH\x00R\x0euseCertificate\x12H\n" +
-	"\x0eset_revocation\x18\x1d \x01(\v2\x1f.pentad.intent.v1.SetRevocationH\x00R\rsetRevocationB\v\n" +
-	"\toperation\"F\n" +
+	"\x0eset_revocation\x18\x1d \x01(\v2\x1f.pentad.intent.v1.SetRevocationH\x00R\rsetRevocation\x12<\n" +
+	"\n" +
+	"step_shift\x18\x1e \x01(\v2\x1b.pentad.intent.v1.StepShiftH\x00R\tstepShift\x12B\n" +
+	"\fdecide_shift\x18\x1f \x01(\v2\x1d.pentad.intent.v1.DecideShiftH\x00R\vdecideShift\x12B\n" +
+	"\fset_measured\x18  \x01(\v2\x1d.pentad.intent.v1.SetMeasuredH\x00R\vsetMeasuredB\v\n" +
+	"\toperation\"\x9b\x01\n" +
+	"\tStepShift\x12\x14\n" +
+	"\x05shift\x18\x01 \x01(\tR\x05shift\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\x03R\bsequence\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\fR\x05state\x12\x1e\n" +
+	"\n" +
+	"switchover\x18\x05 \x01(\fR\n" +
+	"switchover\x12\x14\n" +
+	"\x05waits\x18\x06 \x01(\bR\x05waits\"\xa8\x01\n" +
+	"\vDecideShift\x12\x14\n" +
+	"\x05shift\x18\x01 \x01(\tR\x05shift\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x16\n" +
+	"\x06action\x18\x03 \x01(\tR\x06action\x12\x1b\n" +
+	"\tplan_hash\x18\x04 \x01(\tR\bplanHash\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05force\x18\a \x01(\bR\x05force\"F\n" +
 	"\x06Create\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5365,7 +5864,26 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x17\n" +
 	"\ais_true\x18\x05 \x01(\bR\x06isTrue\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x18\n" +
-	"\amessage\x18\a \x01(\tR\amessage\"7\n" +
+	"\amessage\x18\a \x01(\tR\amessage\"P\n" +
+	"\vSetMeasured\x12A\n" +
+	"\fmeasurements\x18\x01 \x03(\v2\x1d.pentad.intent.v1.MeasurementR\fmeasurements\"\x8d\x02\n" +
+	"\vMeasurement\x12\x1e\n" +
+	"\n" +
+	"switchover\x18\x01 \x01(\tR\n" +
+	"switchover\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x14\n" +
+	"\x05store\x18\x03 \x01(\tR\x05store\x12/\n" +
+	"\x11without_writes_us\x18\x04 \x01(\x03H\x00R\x0fwithoutWritesUs\x88\x01\x01\x122\n" +
+	"\x04lost\x18\x05 \x01(\v2\x1e.pentad.intent.v1.MeasuredLossR\x04lost\x12;\n" +
+	"\bestimate\x18\x06 \x01(\v2\x1f.pentad.intent.v1.EstimatedLossR\bestimateB\x14\n" +
+	"\x12_without_writes_us\"f\n" +
+	"\fMeasuredLoss\x12\"\n" +
+	"\ftransactions\x18\x01 \x01(\x03R\ftransactions\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x1c\n" +
+	"\tuncounted\x18\x03 \x01(\tR\tuncounted\"<\n" +
+	"\rEstimatedLoss\x12\x15\n" +
+	"\x06lag_ms\x18\x01 \x01(\x03R\x05lagMs\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"7\n" +
 	"\tReconcile\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06stores\x18\x02 \x03(\tR\x06stores\"\xa0\x01\n" +
@@ -5543,178 +6061,190 @@ func file_federation_intent_intentpb_intent_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_intent_intentpb_intent_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(Holder)(0),                        // 0: pentad.intent.v1.Holder
 	(Standing)(0),                      // 1: pentad.intent.v1.Standing
 	(Order)(0),                         // 2: pentad.intent.v1.Order
 	(*Command)(nil),                    // 3: pentad.intent.v1.Command
-	(*Create)(nil),                     // 4: pentad.intent.v1.Create
-	(*Update)(nil),                     // 5: pentad.intent.v1.Update
-	(*Delete)(nil),                     // 6: pentad.intent.v1.Delete
-	(*Approve)(nil),                    // 7: pentad.intent.v1.Approve
-	(*Abort)(nil),                      // 8: pentad.intent.v1.Abort
-	(*Freeze)(nil),                     // 9: pentad.intent.v1.Freeze
-	(*AckFreeze)(nil),                  // 10: pentad.intent.v1.AckFreeze
-	(*FreezeAck)(nil),                  // 11: pentad.intent.v1.FreezeAck
-	(*WaitedOut)(nil),                  // 12: pentad.intent.v1.WaitedOut
-	(*StoreReports)(nil),               // 13: pentad.intent.v1.StoreReports
-	(*StoreReport)(nil),                // 14: pentad.intent.v1.StoreReport
-	(*Commit)(nil),                     // 15: pentad.intent.v1.Commit
-	(*Converged)(nil),                  // 16: pentad.intent.v1.Converged
-	(*OpenSession)(nil),                // 17: pentad.intent.v1.OpenSession
-	(*CloseSession)(nil),               // 18: pentad.intent.v1.CloseSession
-	(*RemoveSession)(nil),              // 19: pentad.intent.v1.RemoveSession
-	(*Session)(nil),                    // 20: pentad.intent.v1.Session
-	(*Server)(nil),                     // 21: pentad.intent.v1.Server
-	(*SetServer)(nil),                  // 22: pentad.intent.v1.SetServer
-	(*JoinServer)(nil),                 // 23: pentad.intent.v1.JoinServer
-	(*RemoveServer)(nil),               // 24: pentad.intent.v1.RemoveServer
-	(*CreateToken)(nil),                // 25: pentad.intent.v1.CreateToken
-	(*Token)(nil),                      // 26: pentad.intent.v1.Token
-	(*RevokeToken)(nil),                // 27: pentad.intent.v1.RevokeToken
-	(*CreateInvitation)(nil),           // 28: pentad.intent.v1.CreateInvitation
-	(*Invitation)(nil),                 // 29: pentad.intent.v1.Invitation
-	(*NoteCertificate)(nil),            // 30: pentad.intent.v1.NoteCertificate
-	(*Certificate)(nil),                // 31: pentad.intent.v1.Certificate
-	(*UseCertificate)(nil),             // 32: pentad.intent.v1.UseCertificate
-	(*SetRevocation)(nil),              // 33: pentad.intent.v1.SetRevocation
-	(*Identity)(nil),                   // 34: pentad.intent.v1.Identity
-	(*RaiseLevel)(nil),                 // 35: pentad.intent.v1.RaiseLevel
-	(*SetLiveness)(nil),                // 36: pentad.intent.v1.SetLiveness
-	(*Held)(nil),                       // 37: pentad.intent.v1.Held
-	(*ClusterLiveness)(nil),            // 38: pentad.intent.v1.ClusterLiveness
-	(*SetConditions)(nil),              // 39: pentad.intent.v1.SetConditions
-	(*ReportedCondition)(nil),          // 40: pentad.intent.v1.ReportedCondition
-	(*Reconcile)(nil),                  // 41: pentad.intent.v1.Reconcile
-	(*Result)(nil),                     // 42: pentad.intent.v1.Result
-	(*Object)(nil),                     // 43: pentad.intent.v1.Object
-	(*FieldError)(nil),                 // 44: pentad.intent.v1.FieldError
-	(*Frame)(nil),                      // 45: pentad.intent.v1.Frame
-	(*Header)(nil),                     // 46: pentad.intent.v1.Header
-	(*Answer)(nil),                     // 47: pentad.intent.v1.Answer
-	(*ProposeRequest)(nil),             // 48: pentad.intent.v1.ProposeRequest
-	(*ProposeResponse)(nil),            // 49: pentad.intent.v1.ProposeResponse
-	(*ReadRevisionRequest)(nil),        // 50: pentad.intent.v1.ReadRevisionRequest
-	(*ReadRevisionResponse)(nil),       // 51: pentad.intent.v1.ReadRevisionResponse
-	(*ProgressRequest)(nil),            // 52: pentad.intent.v1.ProgressRequest
-	(*ProgressResponse)(nil),           // 53: pentad.intent.v1.ProgressResponse
-	(*SessionProgress)(nil),            // 54: pentad.intent.v1.SessionProgress
-	(*HearingRequest)(nil),             // 55: pentad.intent.v1.HearingRequest
-	(*HearingResponse)(nil),            // 56: pentad.intent.v1.HearingResponse
-	(*Checksum)(nil),                   // 57: pentad.intent.v1.Checksum
-	(*ConnectedMember)(nil),            // 58: pentad.intent.v1.ConnectedMember
-	(*ClusterHearing)(nil),             // 59: pentad.intent.v1.ClusterHearing
-	(*TransferLeadershipRequest)(nil),  // 60: pentad.intent.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 61: pentad.intent.v1.TransferLeadershipResponse
-	(*EnrolRequest)(nil),               // 62: pentad.intent.v1.EnrolRequest
-	(*Expected)(nil),                   // 63: pentad.intent.v1.Expected
-	(*EnrolResponse)(nil),              // 64: pentad.intent.v1.EnrolResponse
-	(*JoinRequest)(nil),                // 65: pentad.intent.v1.JoinRequest
-	(*JoinResponse)(nil),               // 66: pentad.intent.v1.JoinResponse
-	(*AnnounceRequest)(nil),            // 67: pentad.intent.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),           // 68: pentad.intent.v1.AnnounceResponse
-	(*ChangeRequest)(nil),              // 69: pentad.intent.v1.ChangeRequest
-	(*ChangeResponse)(nil),             // 70: pentad.intent.v1.ChangeResponse
-	(*MembersRequest)(nil),             // 71: pentad.intent.v1.MembersRequest
-	(*MembersResponse)(nil),            // 72: pentad.intent.v1.MembersResponse
-	(*MemberState)(nil),                // 73: pentad.intent.v1.MemberState
-	nil,                                // 74: pentad.intent.v1.EnrolResponse.RosterEntry
-	nil,                                // 75: pentad.intent.v1.JoinResponse.RosterEntry
+	(*StepShift)(nil),                  // 4: pentad.intent.v1.StepShift
+	(*DecideShift)(nil),                // 5: pentad.intent.v1.DecideShift
+	(*Create)(nil),                     // 6: pentad.intent.v1.Create
+	(*Update)(nil),                     // 7: pentad.intent.v1.Update
+	(*Delete)(nil),                     // 8: pentad.intent.v1.Delete
+	(*Approve)(nil),                    // 9: pentad.intent.v1.Approve
+	(*Abort)(nil),                      // 10: pentad.intent.v1.Abort
+	(*Freeze)(nil),                     // 11: pentad.intent.v1.Freeze
+	(*AckFreeze)(nil),                  // 12: pentad.intent.v1.AckFreeze
+	(*FreezeAck)(nil),                  // 13: pentad.intent.v1.FreezeAck
+	(*WaitedOut)(nil),                  // 14: pentad.intent.v1.WaitedOut
+	(*StoreReports)(nil),               // 15: pentad.intent.v1.StoreReports
+	(*StoreReport)(nil),                // 16: pentad.intent.v1.StoreReport
+	(*Commit)(nil),                     // 17: pentad.intent.v1.Commit
+	(*Converged)(nil),                  // 18: pentad.intent.v1.Converged
+	(*OpenSession)(nil),                // 19: pentad.intent.v1.OpenSession
+	(*CloseSession)(nil),               // 20: pentad.intent.v1.CloseSession
+	(*RemoveSession)(nil),              // 21: pentad.intent.v1.RemoveSession
+	(*Session)(nil),                    // 22: pentad.intent.v1.Session
+	(*Server)(nil),                     // 23: pentad.intent.v1.Server
+	(*SetServer)(nil),                  // 24: pentad.intent.v1.SetServer
+	(*JoinServer)(nil),                 // 25: pentad.intent.v1.JoinServer
+	(*RemoveServer)(nil),               // 26: pentad.intent.v1.RemoveServer
+	(*CreateToken)(nil),                // 27: pentad.intent.v1.CreateToken
+	(*Token)(nil),                      // 28: pentad.intent.v1.Token
+	(*RevokeToken)(nil),                // 29: pentad.intent.v1.RevokeToken
+	(*CreateInvitation)(nil),           // 30: pentad.intent.v1.CreateInvitation
+	(*Invitation)(nil),                 // 31: pentad.intent.v1.Invitation
+	(*NoteCertificate)(nil),            // 32: pentad.intent.v1.NoteCertificate
+	(*Certificate)(nil),                // 33: pentad.intent.v1.Certificate
+	(*UseCertificate)(nil),             // 34: pentad.intent.v1.UseCertificate
+	(*SetRevocation)(nil),              // 35: pentad.intent.v1.SetRevocation
+	(*Identity)(nil),                   // 36: pentad.intent.v1.Identity
+	(*RaiseLevel)(nil),                 // 37: pentad.intent.v1.RaiseLevel
+	(*SetLiveness)(nil),                // 38: pentad.intent.v1.SetLiveness
+	(*Held)(nil),                       // 39: pentad.intent.v1.Held
+	(*ClusterLiveness)(nil),            // 40: pentad.intent.v1.ClusterLiveness
+	(*SetConditions)(nil),              // 41: pentad.intent.v1.SetConditions
+	(*ReportedCondition)(nil),          // 42: pentad.intent.v1.ReportedCondition
+	(*SetMeasured)(nil),                // 43: pentad.intent.v1.SetMeasured
+	(*Measurement)(nil),                // 44: pentad.intent.v1.Measurement
+	(*MeasuredLoss)(nil),               // 45: pentad.intent.v1.MeasuredLoss
+	(*EstimatedLoss)(nil),              // 46: pentad.intent.v1.EstimatedLoss
+	(*Reconcile)(nil),                  // 47: pentad.intent.v1.Reconcile
+	(*Result)(nil),                     // 48: pentad.intent.v1.Result
+	(*Object)(nil),                     // 49: pentad.intent.v1.Object
+	(*FieldError)(nil),                 // 50: pentad.intent.v1.FieldError
+	(*Frame)(nil),                      // 51: pentad.intent.v1.Frame
+	(*Header)(nil),                     // 52: pentad.intent.v1.Header
+	(*Answer)(nil),                     // 53: pentad.intent.v1.Answer
+	(*ProposeRequest)(nil),             // 54: pentad.intent.v1.ProposeRequest
+	(*ProposeResponse)(nil),            // 55: pentad.intent.v1.ProposeResponse
+	(*ReadRevisionRequest)(nil),        // 56: pentad.intent.v1.ReadRevisionRequest
+	(*ReadRevisionResponse)(nil),       // 57: pentad.intent.v1.ReadRevisionResponse
+	(*ProgressRequest)(nil),            // 58: pentad.intent.v1.ProgressRequest
+	(*ProgressResponse)(nil),           // 59: pentad.intent.v1.ProgressResponse
+	(*SessionProgress)(nil),            // 60: pentad.intent.v1.SessionProgress
+	(*HearingRequest)(nil),             // 61: pentad.intent.v1.HearingRequest
+	(*HearingResponse)(nil),            // 62: pentad.intent.v1.HearingResponse
+	(*Checksum)(nil),                   // 63: pentad.intent.v1.Checksum
+	(*ConnectedMember)(nil),            // 64: pentad.intent.v1.ConnectedMember
+	(*ClusterHearing)(nil),             // 65: pentad.intent.v1.ClusterHearing
+	(*TransferLeadershipRequest)(nil),  // 66: pentad.intent.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 67: pentad.intent.v1.TransferLeadershipResponse
+	(*EnrolRequest)(nil),               // 68: pentad.intent.v1.EnrolRequest
+	(*Expected)(nil),                   // 69: pentad.intent.v1.Expected
+	(*EnrolResponse)(nil),              // 70: pentad.intent.v1.EnrolResponse
+	(*JoinRequest)(nil),                // 71: pentad.intent.v1.JoinRequest
+	(*JoinResponse)(nil),               // 72: pentad.intent.v1.JoinResponse
+	(*AnnounceRequest)(nil),            // 73: pentad.intent.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),           // 74: pentad.intent.v1.AnnounceResponse
+	(*ChangeRequest)(nil),              // 75: pentad.intent.v1.ChangeRequest
+	(*ChangeResponse)(nil),             // 76: pentad.intent.v1.ChangeResponse
+	(*MembersRequest)(nil),             // 77: pentad.intent.v1.MembersRequest
+	(*MembersResponse)(nil),            // 78: pentad.intent.v1.MembersResponse
+	(*MemberState)(nil),                // 79: pentad.intent.v1.MemberState
+	nil,                                // 80: pentad.intent.v1.EnrolResponse.RosterEntry
+	nil,                                // 81: pentad.intent.v1.JoinResponse.RosterEntry
 }
 var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
-	4,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
-	5,  // 1: pentad.intent.v1.Command.update:type_name -> pentad.intent.v1.Update
-	6,  // 2: pentad.intent.v1.Command.delete:type_name -> pentad.intent.v1.Delete
-	7,  // 3: pentad.intent.v1.Command.approve:type_name -> pentad.intent.v1.Approve
-	8,  // 4: pentad.intent.v1.Command.abort:type_name -> pentad.intent.v1.Abort
-	9,  // 5: pentad.intent.v1.Command.freeze:type_name -> pentad.intent.v1.Freeze
-	10, // 6: pentad.intent.v1.Command.ack_freeze:type_name -> pentad.intent.v1.AckFreeze
-	12, // 7: pentad.intent.v1.Command.waited_out:type_name -> pentad.intent.v1.WaitedOut
-	13, // 8: pentad.intent.v1.Command.store_reports:type_name -> pentad.intent.v1.StoreReports
-	15, // 9: pentad.intent.v1.Command.commit:type_name -> pentad.intent.v1.Commit
-	16, // 10: pentad.intent.v1.Command.converged:type_name -> pentad.intent.v1.Converged
-	17, // 11: pentad.intent.v1.Command.open_session:type_name -> pentad.intent.v1.OpenSession
-	18, // 12: pentad.intent.v1.Command.close_session:type_name -> pentad.intent.v1.CloseSession
-	19, // 13: pentad.intent.v1.Command.remove_session:type_name -> pentad.intent.v1.RemoveSession
-	22, // 14: pentad.intent.v1.Command.set_server:type_name -> pentad.intent.v1.SetServer
-	23, // 15: pentad.intent.v1.Command.join_server:type_name -> pentad.intent.v1.JoinServer
-	24, // 16: pentad.intent.v1.Command.remove_server:type_name -> pentad.intent.v1.RemoveServer
-	25, // 17: pentad.intent.v1.Command.create_token:type_name -> pentad.intent.v1.CreateToken
-	35, // 18: pentad.intent.v1.Command.raise_level:type_name -> pentad.intent.v1.RaiseLevel
-	36, // 19: pentad.intent.v1.Command.set_liveness:type_name -> pentad.intent.v1.SetLiveness
-	41, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
-	27, // 21: pentad.intent.v1.Command.revoke_token:type_name -> pentad.intent.v1.RevokeToken
-	39, // 22: pentad.intent.v1.Command.set_conditions:type_name -> pentad.intent.v1.SetConditions
-	28, // 23: pentad.intent.v1.Command.create_invitation:type_name -> pentad.intent.v1.CreateInvitation
-	30, // 24: pentad.intent.v1.Command.note_certificate:type_name -> pentad.intent.v1.NoteCertificate
-	32, // 25: pentad.intent.v1.Command.use_certificate:type_name -> pentad.intent.v1.UseCertificate
-	33, // 26: pentad.intent.v1.Command.set_revocation:type_name -> pentad.intent.v1.SetRevocation
-	11, // 27: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
-	14, // 28: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
-	20, // 29: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
-	0,  // 30: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
-	21, // 31: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
-	21, // 32: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
-	29, // 33: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
-	31, // 34: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
-	31, // 35: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
-	31, // 36: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
-	38, // 37: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
-	37, // 38: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
-	40, // 39: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
-	43, // 40: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
-	44, // 41: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
-	46, // 42: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
-	43, // 43: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
-	47, // 44: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
-	21, // 45: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
-	26, // 46: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
-	38, // 47: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
-	29, // 48: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
-	34, // 49: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
-	54, // 50: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
-	59, // 51: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
-	58, // 52: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
-	57, // 53: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
-	21, // 54: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
-	63, // 55: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
-	21, // 56: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
-	63, // 57: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
-	74, // 58: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
-	1,  // 59: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
-	21, // 60: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
-	75, // 61: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
-	21, // 62: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
-	1,  // 63: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
-	2,  // 64: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	73, // 65: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	21, // 66: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	48, // 67: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	50, // 68: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	52, // 69: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	55, // 70: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	60, // 71: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	62, // 72: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	65, // 73: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	67, // 74: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	69, // 75: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	71, // 76: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	49, // 77: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	51, // 78: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	53, // 79: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	56, // 80: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	61, // 81: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	64, // 82: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	66, // 83: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	68, // 84: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	70, // 85: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	72, // 86: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	77, // [77:87] is the sub-list for method output_type
-	67, // [67:77] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	6,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
+	7,  // 1: pentad.intent.v1.Command.update:type_name -> pentad.intent.v1.Update
+	8,  // 2: pentad.intent.v1.Command.delete:type_name -> pentad.intent.v1.Delete
+	9,  // 3: pentad.intent.v1.Command.approve:type_name -> pentad.intent.v1.Approve
+	10, // 4: pentad.intent.v1.Command.abort:type_name -> pentad.intent.v1.Abort
+	11, // 5: pentad.intent.v1.Command.freeze:type_name -> pentad.intent.v1.Freeze
+	12, // 6: pentad.intent.v1.Command.ack_freeze:type_name -> pentad.intent.v1.AckFreeze
+	14, // 7: pentad.intent.v1.Command.waited_out:type_name -> pentad.intent.v1.WaitedOut
+	15, // 8: pentad.intent.v1.Command.store_reports:type_name -> pentad.intent.v1.StoreReports
+	17, // 9: pentad.intent.v1.Command.commit:type_name -> pentad.intent.v1.Commit
+	18, // 10: pentad.intent.v1.Command.converged:type_name -> pentad.intent.v1.Converged
+	19, // 11: pentad.intent.v1.Command.open_session:type_name -> pentad.intent.v1.OpenSession
+	20, // 12: pentad.intent.v1.Command.close_session:type_name -> pentad.intent.v1.CloseSession
+	21, // 13: pentad.intent.v1.Command.remove_session:type_name -> pentad.intent.v1.RemoveSession
+	24, // 14: pentad.intent.v1.Command.set_server:type_name -> pentad.intent.v1.SetServer
+	25, // 15: pentad.intent.v1.Command.join_server:type_name -> pentad.intent.v1.JoinServer
+	26, // 16: pentad.intent.v1.Command.remove_server:type_name -> pentad.intent.v1.RemoveServer
+	27, // 17: pentad.intent.v1.Command.create_token:type_name -> pentad.intent.v1.CreateToken
+	37, // 18: pentad.intent.v1.Command.raise_level:type_name -> pentad.intent.v1.RaiseLevel
+	38, // 19: pentad.intent.v1.Command.set_liveness:type_name -> pentad.intent.v1.SetLiveness
+	47, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
+	29, // 21: pentad.intent.v1.Command.revoke_token:type_name -> pentad.intent.v1.RevokeToken
+	41, // 22: pentad.intent.v1.Command.set_conditions:type_name -> pentad.intent.v1.SetConditions
+	30, // 23: pentad.intent.v1.Command.create_invitation:type_name -> pentad.intent.v1.CreateInvitation
+	32, // 24: pentad.intent.v1.Command.note_certificate:type_name -> pentad.intent.v1.NoteCertificate
+	34, // 25: pentad.intent.v1.Command.use_certificate:type_name -> pentad.intent.v1.UseCertificate
+	35, // 26: pentad.intent.v1.Command.set_revocation:type_name -> pentad.intent.v1.SetRevocation
+	4,  // 27: pentad.intent.v1.Command.step_shift:type_name -> pentad.intent.v1.StepShift
+	5,  // 28: pentad.intent.v1.Command.decide_shift:type_name -> pentad.intent.v1.DecideShift
+	43, // 29: pentad.intent.v1.Command.set_measured:type_name -> pentad.intent.v1.SetMeasured
+	13, // 30: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
+	16, // 31: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
+	22, // 32: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
+	0,  // 33: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
+	23, // 34: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
+	23, // 35: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
+	31, // 36: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
+	33, // 37: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
+	33, // 38: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
+	33, // 39: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
+	40, // 40: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
+	39, // 41: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
+	42, // 42: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
+	44, // 43: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
+	45, // 44: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
+	46, // 45: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
+	49, // 46: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
+	50, // 47: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
+	52, // 48: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
+	49, // 49: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
+	53, // 50: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
+	23, // 51: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
+	28, // 52: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
+	40, // 53: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
+	31, // 54: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
+	36, // 55: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
+	60, // 56: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
+	65, // 57: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
+	64, // 58: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
+	63, // 59: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
+	23, // 60: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
+	69, // 61: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
+	23, // 62: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
+	69, // 63: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
+	80, // 64: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
+	1,  // 65: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
+	23, // 66: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
+	81, // 67: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
+	23, // 68: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
+	1,  // 69: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
+	2,  // 70: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
+	79, // 71: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	23, // 72: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	54, // 73: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	56, // 74: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	58, // 75: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	61, // 76: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	66, // 77: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	68, // 78: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	71, // 79: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	73, // 80: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	75, // 81: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	77, // 82: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	55, // 83: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	57, // 84: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	59, // 85: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	62, // 86: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	67, // 87: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	70, // 88: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	72, // 89: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	74, // 90: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	76, // 91: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	78, // 92: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	83, // [83:93] is the sub-list for method output_type
+	73, // [73:83] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
@@ -5750,8 +6280,12 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Command_NoteCertificate)(nil),
 		(*Command_UseCertificate)(nil),
 		(*Command_SetRevocation)(nil),
+		(*Command_StepShift)(nil),
+		(*Command_DecideShift)(nil),
+		(*Command_SetMeasured)(nil),
 	}
-	file_federation_intent_intentpb_intent_proto_msgTypes[42].OneofWrappers = []any{
+	file_federation_intent_intentpb_intent_proto_msgTypes[41].OneofWrappers = []any{}
+	file_federation_intent_intentpb_intent_proto_msgTypes[48].OneofWrappers = []any{
 		(*Frame_Header)(nil),
 		(*Frame_Object)(nil),
 		(*Frame_Answer)(nil),
@@ -5768,7 +6302,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_intent_intentpb_intent_proto_rawDesc), len(file_federation_intent_intentpb_intent_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   73,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1100,9 +1100,12 @@ type Agent struct {
 	Run string `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
 	// transitions is how often the Lease that the agent holds in its Kubernetes cluster had changed hands. Of two runs of one
 	// installation, the one with more is the later holder. 0: the agent holds no Lease.
-	Transitions   uint64 `protobuf:"varint,3,opt,name=transitions,proto3" json:"transitions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Transitions uint64 `protobuf:"varint,3,opt,name=transitions,proto3" json:"transitions,omitempty"`
+	// registries_unknown says that the agent doesn't know yet which Registries it reads. So a feed without a SourceReport may still have a
+	// source.
+	RegistriesUnknown bool `protobuf:"varint,4,opt,name=registries_unknown,json=registriesUnknown,proto3" json:"registries_unknown,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Agent) Reset() {
@@ -1154,6 +1157,13 @@ func (x *Agent) GetTransitions() uint64 {
 		return x.Transitions
 	}
 	return 0
+}
+
+func (x *Agent) GetRegistriesUnknown() bool {
+	if x != nil {
+		return x.RegistriesUnknown
+	}
+	return false
 }
 
 // Ownership is the map of one Unitization: record kind "Ownership" of the intent feed, key the Unitization's name.
@@ -1916,11 +1926,12 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
 	"\bservices\x18\x03 \x01(\rR\bservices\x12\x1c\n" +
 	"\tendpoints\x18\x04 \x01(\rR\tendpoints\x122\n" +
-	"\x05state\x18\x05 \x01(\x0e2\x1c.pentad.model.v1.SourceStateR\x05state\"_\n" +
+	"\x05state\x18\x05 \x01(\x0e2\x1c.pentad.model.v1.SourceStateR\x05state\"\x8e\x01\n" +
 	"\x05Agent\x12\"\n" +
 	"\finstallation\x18\x01 \x01(\tR\finstallation\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12 \n" +
-	"\vtransitions\x18\x03 \x01(\x04R\vtransitions\"\xa8\x01\n" +
+	"\vtransitions\x18\x03 \x01(\x04R\vtransitions\x12-\n" +
+	"\x12registries_unknown\x18\x04 \x01(\bR\x11registriesUnknown\"\xa8\x01\n" +
 	"\tOwnership\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x14\n" +

@@ -101,6 +101,9 @@ func requestOf(a fence.Action, r fence.Request) request {
 
 func (r request) request() (fence.Action, fence.Request, error) {
 	action, err := fence.ParseAction(r.Action)
+	if err != nil || action == fence.Follow { // only keepers follow
+		err = fmt.Errorf("action: %q: must be one of [Status Fence CatchUp Promote Open Unfence]", r.Action)
+	}
 	errs := []error{err}
 	if r.Token == nil {
 		errs = append(errs, errors.New("token: must not be missing"))

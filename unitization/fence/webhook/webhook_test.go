@@ -198,7 +198,7 @@ func TestABadRequestReachesNoMember(t *testing.T) {
 	for _, wrong := range []string{
 		"", "{", whole + "{}", strings.Replace(whole, "Unfence", "Defence", 1), strings.Replace(whole, `"7"`, "7", 1),
 		strings.Replace(whole, `"token":"7",`, "", 1), strings.Replace(whole, `"step"`, `"steps"`, 1),
-		strings.Replace(whole, `,"index":"0"`, "", 1), strings.Repeat(" ", maxBody) + whole,
+		strings.Replace(whole, `,"index":"0"`, "", 1), strings.Repeat(" ", maxBody) + whole, strings.Replace(whole, "Unfence", "Follow", 1),
 	} {
 		if code := post(wrong); code != http.StatusBadRequest {
 			t.Errorf("%.60q: %d, want 400", wrong, code)

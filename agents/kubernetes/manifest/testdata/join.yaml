@@ -213,7 +213,9 @@ data:
     listen:
       admin: 0.0.0.0:7500
       pods: 0.0.0.0:7501
+    prometheusFile: /etc/pentad/prometheus/prometheus.yaml
     region: hangzhou
+    registriesFile: /etc/pentad/registries/registries.yaml
     relays:
     - grpc: pentad-relay-0.pentad-relay.pentad-system:7601
       name: relay-0
@@ -522,7 +524,7 @@ spec:
   template:
     metadata:
       annotations:
-        pentad.dev/content: 13df9cd2b2f2218a
+        pentad.dev/content: d04ae086b8b592cb
       labels:
         app.kubernetes.io/instance: hz-a-k8s
         app.kubernetes.io/managed-by: pentad
@@ -595,6 +597,12 @@ spec:
           readOnly: true
         - mountPath: /var/lib/pentad
           name: data
+        - mountPath: /etc/pentad/prometheus
+          name: prometheus
+          readOnly: true
+        - mountPath: /etc/pentad/registries
+          name: registries
+          readOnly: true
       securityContext:
         fsGroup: 65532
         runAsGroup: 65532
@@ -628,6 +636,14 @@ spec:
           secretName: pentad-agent-join
       - emptyDir: {}
         name: data
+      - name: prometheus
+        secret:
+          optional: true
+          secretName: pentad-prometheus
+      - name: registries
+        secret:
+          optional: true
+          secretName: pentad-registries
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -229,6 +229,61 @@ subjects:
   name: pentad-agent
   namespace: pentad-system
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent-external-metrics
+rules:
+- apiGroups:
+  - apiregistration.k8s.io
+  resourceNames:
+  - v1beta1.external.metrics.k8s.io
+  resources:
+  - apiservices
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resourceNames:
+  - extension-apiserver-authentication
+  resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - autoscaling
+  resources:
+  - horizontalpodautoscalers
+  verbs:
+  - list
+  - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent-external-metrics
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: pentad-agent-external-metrics
+subjects:
+- kind: ServiceAccount
+  name: pentad-agent
+  namespace: pentad-system
+---
 apiVersion: v1
 data:
   agent.yaml: |
@@ -242,8 +297,11 @@ data:
       namespace: pentad-system
     listen:
       admin: 0.0.0.0:7500
+      externalMetrics: 0.0.0.0:7502
       pods: 0.0.0.0:7501
+    prometheusFile: /etc/pentad/prometheus/prometheus.yaml
     region: hangzhou
+    registriesFile: /etc/pentad/registries/registries.yaml
     relays:
     - grpc: pentad-relay-0.pentad-relay.pentad-system:7601
       name: relay-0
@@ -402,6 +460,9 @@ spec:
   - name: pods
     port: 7501
     targetPort: pods
+  - name: metrics-api
+    port: 7502
+    targetPort: metrics-api
   selector:
     app.kubernetes.io/name: pentad-agent
     app.kubernetes.io/part-of: pentad
@@ -420,6 +481,7 @@ spec:
   ingress:
   - ports:
     - port: 7501
+    - port: 7502
   - from:
     - namespaceSelector:
         matchLabels:
@@ -520,7 +582,7 @@ spec:
   template:
     metadata:
       annotations:
-        pentad.dev/content: 8c3a5c799f4db134
+        pentad.dev/content: e6333ba943354e07
       labels:
         app.kubernetes.io/instance: hz-a-k8s
         app.kubernetes.io/managed-by: pentad
@@ -560,6 +622,8 @@ spec:
           name: admin
         - containerPort: 7501
           name: pods
+        - containerPort: 7502
+          name: metrics-api
         readinessProbe:
           failureThreshold: 3
           httpGet:
@@ -593,6 +657,12 @@ spec:
           readOnly: true
         - mountPath: /var/lib/pentad
           name: data
+        - mountPath: /etc/pentad/prometheus
+          name: prometheus
+          readOnly: true
+        - mountPath: /etc/pentad/registries
+          name: registries
+          readOnly: true
       securityContext:
         fsGroup: 65532
         runAsGroup: 65532
@@ -626,6 +696,14 @@ spec:
           secretName: pentad-agent-join
       - emptyDir: {}
         name: data
+      - name: prometheus
+        secret:
+          optional: true
+          secretName: pentad-prometheus
+      - name: registries
+        secret:
+          optional: true
+          secretName: pentad-registries
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -226,9 +226,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|@hz-a
-            weight: 300
+            weight: 3000
           - name: orders:grpc|@sh-a
-            weight: 700
+            weight: 7000
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:
     fragments:

@@ -155,10 +155,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|@hz-a
-            weight: 300
+            weight: 3000
           - name: orders:grpc|@sh-a
-            weight: 700
-          total_weight: 1000
+            weight: 7000
+          total_weight: 10000
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   api_listener:
     api_listener:

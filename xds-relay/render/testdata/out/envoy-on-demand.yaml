@@ -47,6 +47,12 @@ resources:
                       header:
                         key: x-pentad-cell
                         value: '%UPSTREAM_METADATA(pentad.dev:x-pentad-cell)%'
+                  response_mutations:
+                  - append:
+                      append_action: ADD_IF_ABSENT
+                      header:
+                        key: endpoint-load-metrics
+                        value: TEXT named_metrics.ms=%COMMON_DURATION(US_TX_END:US_RX_BEG:ms)%
             - name: envoy.filters.http.upstream_codec
               typed_config:
                 '@type': type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec

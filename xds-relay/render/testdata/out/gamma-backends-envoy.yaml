@@ -287,9 +287,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|@hz-a
-            weight: 750
+            weight: 7500
           - name: next.shop:grpc|@hz-b
-            weight: 250
+            weight: 2500
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:
     fragments:
@@ -393,9 +393,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|lane:blue
-            weight: 400
+            weight: 40000
           - name: far.shop:grpc
-            weight: 100
+            weight: 10000
     - match:
         prefix: ""
       route:
@@ -403,11 +403,11 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|@hz-a
-            weight: 300
+            weight: 30000
           - name: next.shop:grpc|@hz-b
-            weight: 100
+            weight: 10000
           - name: far.shop:grpc
-            weight: 100
+            weight: 10000
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:
     fragments:

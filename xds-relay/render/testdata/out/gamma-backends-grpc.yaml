@@ -192,10 +192,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|@hz-a
-            weight: 750
+            weight: 7500
           - name: next.shop:grpc|@hz-b
-            weight: 250
-          total_weight: 1000
+            weight: 2500
+          total_weight: 10000
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   api_listener:
     api_listener:
@@ -295,10 +295,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|lane:blue
-            weight: 400
+            weight: 40000
           - name: orders.shop>far.shop:grpc
-            weight: 100
-          total_weight: 500
+            weight: 10000
+          total_weight: 50000
     - match:
         prefix: ""
       route:
@@ -306,12 +306,12 @@ resources:
         weighted_clusters:
           clusters:
           - name: next.shop:grpc|@hz-a
-            weight: 300
+            weight: 30000
           - name: next.shop:grpc|@hz-b
-            weight: 100
+            weight: 10000
           - name: orders.shop>far.shop:grpc
-            weight: 100
-          total_weight: 500
+            weight: 10000
+          total_weight: 50000
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   api_listener:
     api_listener:

@@ -116,16 +116,16 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders.shop:http
-            weight: 200
+            weight: 20000
           - name: next.shop:web
             request_headers_to_add:
             - append_action: OVERWRITE_IF_EXISTS_OR_ADD
               header:
                 key: x-set
                 value: next
-            weight: 100
+            weight: 10000
           - name: absent
-            weight: 100
+            weight: 10000
       typed_per_filter_config:
         pentad.deadline:
           '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.LuaPerRoute

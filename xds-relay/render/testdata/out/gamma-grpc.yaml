@@ -53,9 +53,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders.shop:http
-            weight: 200
+            weight: 20000
           - name: next.shop:web
-            weight: 100
+            weight: 10000
           - name: absent
             typed_per_filter_config:
               envoy.filters.http.fault:
@@ -64,8 +64,8 @@ resources:
                   http_status: 503
                   percentage:
                     numerator: 100
-            weight: 100
-          total_weight: 400
+            weight: 10000
+          total_weight: 40000
     - match:
         path: /invalid
       route:

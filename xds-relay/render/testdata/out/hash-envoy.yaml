@@ -201,9 +201,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1
-            weight: 3000
+            weight: 30000
           - name: orders:grpc|version=v2
-            weight: 1000
+            weight: 10000
           use_hash_policy: true
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:

@@ -172,10 +172,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1
-            weight: 3000
+            weight: 30000
           - name: orders:grpc|version=v2
-            weight: 1000
-          total_weight: 4000
+            weight: 10000
+          total_weight: 40000
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   api_listener:
     api_listener:

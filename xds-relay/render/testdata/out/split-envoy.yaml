@@ -287,9 +287,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v2
-            weight: 90000
+            weight: 900000
           - name: orders:grpc|track=canary
-            weight: 5000
+            weight: 50000
 - '@type': type.googleapis.com/envoy.config.route.v3.ScopedRouteConfiguration
   key:
     fragments:

@@ -174,10 +174,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v2
-            weight: 90000
+            weight: 900000
           - name: orders:grpc|track=canary
-            weight: 5000
-          total_weight: 95000
+            weight: 50000
+          total_weight: 950000
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   api_listener:
     api_listener:

@@ -277,9 +277,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
+            weight: 10000
     - match:
         headers:
         - name: x-pentad-shard
@@ -307,9 +307,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
+            weight: 10000
     - match:
         headers:
         - name: x-pentad-shard
@@ -321,9 +321,9 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
+            weight: 10000
     - match:
         grpc: {}
         headers:

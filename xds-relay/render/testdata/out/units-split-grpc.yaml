@@ -148,10 +148,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
-          total_weight: 10000
+            weight: 10000
+          total_weight: 100000
     - match:
         headers:
         - name: x-pentad-shard
@@ -169,10 +169,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
-          total_weight: 10000
+            weight: 10000
+          total_weight: 100000
     - match:
         headers:
         - name: x-pentad-shard
@@ -187,10 +187,10 @@ resources:
         weighted_clusters:
           clusters:
           - name: orders:grpc|version=v1/rz01.hz-a
-            weight: 9000
+            weight: 90000
           - name: orders:grpc|version=v2/rz01.hz-a
-            weight: 1000
-          total_weight: 10000
+            weight: 10000
+          total_weight: 100000
     - match:
         headers:
         - name: x-pentad-shard

@@ -1,0 +1,194 @@
+package reader
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"unique"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/agents/registry"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/model/modelpb"
+)
+
+// maxValidTraits limits the cache of traits that have passed validation.
+const maxValidTraits = 256
+
+// mapping applies a Registry's spec to single names and instances. Only one goroutine at a time may use it.
+type mapping struct {
+	estate   string
+	names    *registry.Names
+	patterns []string
+	networks []netip.Prefix
+	metadata map[string]string
+	// labels are sorted.
+	labels []string
+	port   *modelpb.Port
+	faults Faults
+	// valid saves the validation for most instances, because they share their traits.
+	valid map[traits]unique.Handle[traits]
+}
+
+func newMapping(cfg Config) (*mapping, error) {
+	if cfg.Spec == nil || cfg.Spec.Import == nil {
+		return nil, errors.New("spec.import: must say which instances to import")
+	}
+	imports := cfg.Spec.Import
+	i := slices.IndexFunc(imports.Clusters, func(c v1alpha1.RegistryCluster) bool { return c.Name == cfg.Cluster })
+	if i < 0 {
+		return nil, fmt.Errorf("spec.import.clusters: must have the cluster %q", cfg.Cluster)
+	}
+	names, err := registry.NewNames(cfg.Spec.Names)
+	if err != nil {
+		return nil, fmt.Errorf("spec.%w", err)
+	}
+	m := &mapping{
+		estate: cfg.Estate, names: names, patterns: imports.Services, metadata: imports.Clusters[i].Metadata,
+		labels: slices.Compact(slices.Sorted(slices.Values(imports.Labels))), port: portOf(cfg.Spec), faults: cfg.Faults,
+		valid: map[traits]unique.Handle[traits]{},
+	}
+	for j, text := range imports.Clusters[i].Networks {
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("spec.import.clusters[%d].networks[%d]: %q must be an address range, such as 10.1.0.0/16", i, j, text)
+		}
+		m.networks = append(m.networks, network)
+	}
+	if errs := model.ValidatePort(field.NewPath("spec", "port"), m.port); len(errs) > 0 {
+		return nil, errs.ToAggregate()
+	}
+	return m, nil
+}
+
+// portOf returns the port of every imported service (rule 4).
+func portOf(spec *v1alpha1.RegistrySpec) *modelpb.Port {
+	name := cmp.Or(spec.Port.Name, "http")
+	return &modelpb.Port{
+		Name: name, Number: uint32(cmp.Or(spec.Port.Number, 80)),
+		Protocol: cmp.Or(model.ProtocolOf(name), modelpb.Protocol_PROTOCOL_TCP), AppProtocol: name,
+	}
+}
+
+// imports reports whether the spec asks for a service.
+func (m *mapping) imports(native string) bool {
+	return len(m.patterns) == 0 || registry.Match(m.patterns, native)
+}
+
+// name returns the name of the service for a native name.
+func (m *mapping) name(native string) (string, error) {
+	name, err := m.names.Service(native)
+	if err != nil {
+		return "", err
+	}
+	return name, first(model.ValidateService(m.service(name, native, nil, 0)))
+}
+
+// entry converts an instance. It returns false for an instance that came through this estate (rule 18).
+func (m *mapping) entry(i registry.Instance) (entry, bool) {
+	if i.Origin.Passed(m.estate) && !m.faults.ImportOwnEntries.Active() {
+		return entry{}, false
+	}
+	e, err := m.convert(i)
+	if err != nil {
+		e = entry{use: leftOut, traits: unique.Make(traits{fault: fmt.Sprintf("instance %.100q: %s", i.ID, printable(err.Error(), maxReason))})}
+	}
+	e.id = hash(i.ID)
+	return e, true
+}
+
+func (m *mapping) convert(i registry.Instance) (entry, error) {
+	if i.Err != nil {
+		return entry{}, i.Err
+	}
+	address, err := netip.ParseAddr(i.Host)
+	address = address.Unmap()
+	if !m.selects(address, i.Metadata) && !m.faults.NoSelection.Active() {
+		return entry{use: elsewhere}, nil
+	}
+	size := 0
+	for key, value := range i.Metadata {
+		size += len(key) + len(value)
+	}
+	switch {
+	case err != nil:
+		return entry{}, fmt.Errorf("the host %.100q must be an IP address; names are not resolved", i.Host)
+	case address.Zone() != "" || address.IsUnspecified() || address.IsMulticast():
+		return entry{}, fmt.Errorf("the host %.100q must be the address of one machine, without a zone", i.Host)
+	case i.Port < 1 || i.Port > 65535:
+		return entry{}, fmt.Errorf("the port %d must be between 1 and 65535", i.Port)
+	case size > MaxMetadata:
+		return entry{}, fmt.Errorf("the metadata has %d bytes, but may have at most %d", size, MaxMetadata)
+	case modelpb.EndpointState_name[int32(i.State)] == "":
+		return entry{}, fmt.Errorf("the state %d is unknown", i.State)
+	}
+	shared, err := m.traits(i)
+	return entry{
+		at: netip.AddrPortFrom(address, uint16(i.Port)), stateUnknown: i.StateUnknown, foreign: len(i.Origin) > 0,
+		traits: shared, weight: uint16(min(i.Weight, model.MaxWeight)), state: state(i.State),
+	}, err
+}
+
+// selects reports whether an instance may run in this cluster (rule 6). An invalid address may be anywhere, so every agent reports it.
+func (m *mapping) selects(address netip.Addr, metadata map[string]string) bool {
+	for key, want := range m.metadata {
+		if got, ok := metadata[key]; !ok || got != want {
+			return false
+		}
+	}
+	return len(m.networks) == 0 || !address.IsValid() || slices.ContainsFunc(m.networks, func(p netip.Prefix) bool { return p.Contains(address) })
+}
+
+// traits returns the labels, aliases and origin of an instance. A wrong label is an error, because an instance without its label could get
+// calls that are meant for another version.
+func (m *mapping) traits(i registry.Instance) (none unique.Handle[traits], _ error) {
+	var labels []string
+	for _, key := range m.labels {
+		if value, ok := i.Metadata[key]; ok {
+			if !model.IsLabelValue(value) {
+				return none, fmt.Errorf("the metadata %s=%.100q can't be a label: use at most 63 letters, digits, '-', '_' and '.'", key, value)
+			}
+			labels = append(labels, key+"="+value)
+		}
+	}
+	t := traits{labels: join(labels), aliases: join(i.Aliases), origin: join(i.Origin)}
+	if shared, ok := m.valid[t]; ok {
+		return shared, nil
+	}
+	if strings.Contains(strings.Join(i.Origin, ""), separator) {
+		return none, fmt.Errorf("the origin %.100q must be printable text", i.Origin.String())
+	}
+	if err := first(slices.Concat(
+		model.ValidateEndpointDetails(field.NewPath("details"), t.details()),
+		model.ValidateEndpointSlice(&modelpb.EndpointSlice{Service: "any", PortNames: []string{m.port.GetName()}, Origin: i.Origin}),
+		model.ValidateService(m.service("any", "", slices.Compact(slices.Sorted(slices.Values(i.Aliases))), 0)),
+	)); err != nil {
+		return none, err
+	}
+	if len(m.valid) == maxValidTraits {
+		clear(m.valid)
+	}
+	shared := unique.Make(t)
+	m.valid[shared.Value()] = shared
+	return shared, nil
+}
+
+// service returns the record of a service.
+func (m *mapping) service(name, native string, aliases []string, createdUnixMs int64) *modelpb.Service {
+	return &modelpb.Service{
+		Name: name, Ports: []*modelpb.Port{m.port}, CreatedUnixMs: createdUnixMs,
+		Details: &modelpb.ServiceDetails{NativeName: native, Aliases: aliases},
+	}
+}
+
+func first(errs field.ErrorList) error {
+	if len(errs) == 0 {
+		return nil
+	}
+	return errs[0]
+}

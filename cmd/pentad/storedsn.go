@@ -1,0 +1,132 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process"
+)
+
+// The formats of connection strings.
+const (
+	dsnLibpq = "libpq"
+	dsnJDBC  = "jdbc"
+	dsnHosts = "hosts"
+)
+
+// dsnName matches the names that need no escaping in any format. MariaDB Connector/J has no way to escape others.
+var dsnName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,63}$`)
+
+// dsnOptions are the flags of pentad store dsn. All may be empty.
+type dsnOptions struct{ format, database, user string }
+
+func newStoreDSNCommand() *cobra.Command {
+	var api apiFlags
+	var options dsnOptions
+	cmd := &cobra.Command{
+		Use:   "dsn NAME",
+		Short: "Print a connection string that finds the primary of a store",
+		Long: `Print a connection string with all members of a store. The client tries them in turn, and uses the member that accepts writes. So the
+string stays the same in a switchover. It contains no password.
+
+  libpq   a URL for libpq and pgx; the default for PostgreSQL
+  jdbc    a URL for the PostgreSQL JDBC driver, or for MariaDB Connector/J 3; the default for MariaDB
+  hosts   only the addresses, separated by commas; the default for etcd
+
+Other clients, which include most for MariaDB, can't choose a member. Give them an address of "pentad sidecar", which always leads to the
+primary. See docs/stores/applications.md.`,
+		Example: `  psql "$(pentad store dsn orders --database shop --user app)"
+  etcdctl --endpoints "$(pentad store dsn locks)" get key`,
+		Args: exactArgs("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := options.validate(); err != nil {
+				return err
+			}
+			c, err := api.client()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			store, err := c.Stores().Get(cmd.Context(), args[0], metav1.GetOptions{})
+			if err != nil {
+				return err
+			}
+			dsn, err := options.connectionString(store)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), dsn)
+			return err
+		},
+	}
+	api.register(cmd)
+	cmd.Flags().StringVar(&options.format, "format", "", "libpq, jdbc or hosts (default: it depends on the store's driver)")
+	cmd.Flags().StringVar(&options.database, "database", "", "the `name` of a database to put into the string")
+	cmd.Flags().StringVar(&options.user, "user", "", "the `name` of a user to put into the string")
+	return cmd
+}
+
+func (o dsnOptions) validate() error {
+	if !slices.Contains([]string{"", dsnLibpq, dsnJDBC, dsnHosts}, o.format) {
+		return process.Usagef("--format: %q is not libpq, jdbc or hosts", o.format)
+	}
+	for _, flag := range [][2]string{{"--database", o.database}, {"--user", o.user}} {
+		if flag[1] != "" && !dsnName.MatchString(flag[1]) {
+			return process.Usagef("%s: %q must be 1 to 63 letters, digits, dots, hyphens and underscores: give other names to the client directly", flag[0], flag[1])
+		}
+	}
+	return nil
+}
+
+// connectionString returns the string for a store. It begins with the declared primary, not the current one, so that a switchover doesn't change it.
+func (o dsnOptions) connectionString(store *v1alpha1.Store) (string, error) {
+	driver := store.Spec.Driver()
+	var formats []string // the default first
+	switch driver {
+	case v1alpha1.DriverPostgres, v1alpha1.DriverPatroni:
+		formats = []string{dsnLibpq, dsnJDBC, dsnHosts}
+	case v1alpha1.DriverMySQL:
+		formats = []string{dsnJDBC, dsnHosts}
+	case v1alpha1.DriverQuorum:
+		formats = []string{dsnHosts}
+	default:
+		return "", process.Usagef("store %s has the driver %s, which declares no addresses of databases", store.Name, driver)
+	}
+	if o.format == "" {
+		o.format = formats[0]
+	} else if !slices.Contains(formats, o.format) {
+		return "", process.Usagef("--format: %q doesn't fit the driver %s of store %s: use %s", o.format, driver, store.Name, strings.Join(formats, " or "))
+	}
+	var addresses []string
+	for _, member := range store.Spec.Members {
+		if _, database := member.Driver(); member.Center == store.Spec.Primary {
+			addresses = slices.Insert(addresses, 0, database.Address)
+		} else {
+			addresses = append(addresses, database.Address)
+		}
+	}
+	hosts, user := strings.Join(addresses, ","), ""
+	if o.user != "" {
+		user = "&user=" + o.user
+	}
+	// The time limits let a client pass over a member whose machine is gone.
+	switch {
+	case o.format == dsnHosts && o.database+o.user != "":
+		return "", process.Usagef("--database and --user can't be used with the format hosts, which has only addresses")
+	case o.format == dsnHosts:
+		return hosts, nil
+	case o.format == dsnLibpq:
+		return "postgresql://" + hosts + "/" + o.database + "?target_session_attrs=read-write&connect_timeout=2" + user, nil
+	case driver != v1alpha1.DriverMySQL:
+		return "jdbc:postgresql://" + hosts + "/" + o.database + "?targetServerType=primary&connectTimeout=2" + user, nil
+	}
+	// Connector/J doesn't look at read_only. But it goes on to the next host if it can't set a session variable. sql_notes accepts 1, which
+	// is its default, and refuses 2.
+	return "jdbc:mariadb:sequential://" + hosts + "/" + o.database + "?sessionVariables=sql_notes=@@read_only+1&connectTimeout=2000" + user, nil
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// storeWithDriver returns a Store whose declared primary is its second member, and whose current primary is its first.
+func storeWithDriver(driver string) *v1alpha1.Store {
+	store := &v1alpha1.Store{Spec: v1alpha1.StoreSpec{Primary: "b"}, Status: v1alpha1.StoreStatus{Primary: "a"}}
+	store.Name = "orders"
+	for _, at := range [][2]string{{"a", "[2001:db8::1]:1"}, {"b", "db.example.com:2"}} {
+		database := &v1alpha1.DatabaseDriver{Address: at[1]}
+		member := map[string]v1alpha1.StoreMember{
+			"postgres": {Postgres: database}, "patroni": {Patroni: database}, "mysql": {MySQL: database}, "quorum": {Quorum: database},
+			"webhook": {Webhook: &v1alpha1.WebhookDriver{}},
+		}[driver]
+		member.Center = at[0]
+		store.Spec.Members = append(store.Spec.Members, member)
+	}
+	return store
+}
+
+func TestConnectionStringsFitTheDriver(t *testing.T) {
+	const hosts = "db.example.com:2,[2001:db8::1]:1"
+	for _, c := range []struct {
+		driver  string
+		options dsnOptions
+		want    string
+	}{
+		{"patroni", dsnOptions{}, "postgresql://" + hosts + "/?target_session_attrs=read-write&connect_timeout=2"},
+		{"postgres", dsnOptions{"jdbc", "shop", "app"}, "jdbc:postgresql://" + hosts + "/shop?targetServerType=primary&connectTimeout=2&user=app"},
+		{"mysql", dsnOptions{database: "shop"}, "jdbc:mariadb:sequential://" + hosts + "/shop?sessionVariables=sql_notes=@@read_only+1&connectTimeout=2000"},
+		{"quorum", dsnOptions{}, hosts},
+		{"mysql", dsnOptions{format: "libpq"}, `--format: "libpq" doesn't fit the driver mysql of store orders: use jdbc or hosts`},
+		{"quorum", dsnOptions{user: "app"}, "--database and --user can't be used with the format hosts, which has only addresses"},
+		{"webhook", dsnOptions{}, "store orders has the driver webhook, which declares no addresses of databases"},
+	} {
+		got, err := c.options.connectionString(storeWithDriver(c.driver))
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want {
+			t.Errorf("%s, %+v:\ngot  %s\nwant %s", c.driver, c.options, got, c.want)
+		}
+	}
+}
+
+func TestConnectionStringsLetPgxTryEveryMember(t *testing.T) {
+	dsn, err := dsnOptions{database: "shop", user: "app"}.connectionString(storeWithDriver("postgres"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := pgconn.ParseConfig(dsn + "&sslmode=disable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	second := slices.ContainsFunc(got.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host == "2001:db8::1" && f.Port == 1 })
+	if got.Host != "db.example.com" || !second || got.Database != "shop" || got.User != "app" || got.ValidateConnect == nil {
+		t.Errorf("pgx reads %s as %+v", dsn, got)
+	}
+}
+
+func TestConnectionStringsTakeNoOptionsFromNames(t *testing.T) {
+	if err := (dsnOptions{user: "app&sslmode=disable"}).validate(); err == nil || !strings.HasPrefix(err.Error(), `--user: "app&`) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/keeper"
+	"pentad.dev/pentad/unitization/keeper/fuse"
+)
+
+func newStoreRunCommand() *cobra.Command {
+	var cmd *cobra.Command
+	cmd = processCommand("run", "Run the keeper of one member: it starts the database, and carries out the orders of switchovers",
+		func(config keeper.Config, log *slog.Logger) (*keeper.Keeper, error) {
+			if err := config.BecomeUser(); err != nil {
+				return nil, err
+			}
+			return keeper.New(config, cmd.Flags().Args(), log)
+		})
+	cmd.Use += " [-- COMMAND...]"
+	cmd.Long += `
+
+COMMAND starts the database's server in the foreground. The drivers quorum and patroni take none, because something else manages
+their servers. The database starts closed, and ends with the keeper. See docs/stores/keeper.md.`
+	cmd.Example = "  pentad store run --config /etc/pentad/keeper.yaml -- /usr/lib/postgresql/15/bin/postgres -D /var/lib/postgresql/15/main"
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+			return process.Usagef("%q stands before --: put the server's whole command after -- (see %s --help)", args[0], cmd.CommandPath())
+		}
+		return nil
+	}
+	cmd.PreRun = func(*cobra.Command, []string) { fuse.Init() }
+	return cmd
+}

@@ -1,0 +1,168 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+func newStoreListCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the stores, with their primaries and the results of their prechecks",
+		Long:  "List the stores, with the last reports of their keepers. The command needs no quorum. See docs/stores/precheck.md.",
+		Args:  exactArgs(),
+	}
+	return showing(cmd, func(c *client.Client, _ []string) (*answers.Stores, error) { return c.StoreStates(cmd.Context()) }, writeStoreList)
+}
+
+func newStoreShowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Show the members of a store, its precheck, and what its last switchovers cost",
+		Long:  "Show the last reports of a store's keepers. The command needs no quorum. See docs/stores/precheck.md.",
+		Args:  exactArgs("NAME"),
+	}
+	read := func(c *client.Client, args []string) (*answers.OneStore, error) {
+		return c.StoreState(cmd.Context(), args[0])
+	}
+	return showing(cmd, read, writeStore)
+}
+
+// showing makes cmd read an answer from the API, and print it as text or as JSON.
+func showing[T any](cmd *cobra.Command, read func(*client.Client, []string) (T, error), write func(*bytes.Buffer, T)) *cobra.Command {
+	var api apiFlags
+	var output string
+	api.register(cmd)
+	outputFlag(cmd, &output)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkOutput(output); err != nil {
+			return err
+		}
+		c, err := api.client()
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		found, err := read(c, args)
+		switch {
+		case err != nil:
+			return err
+		case output == "json":
+			return writeJSON(cmd.OutOrStdout(), found)
+		}
+		b := &bytes.Buffer{}
+		write(b, found)
+		_, err = b.WriteTo(cmd.OutOrStdout())
+		return err
+	}
+	return cmd
+}
+
+func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
+	if len(found.Stores) == 0 {
+		fmt.Fprintln(b, "There are no Stores. docs/stores.md shows how to connect a database.")
+		return
+	}
+	var rows [][]string
+	var red []string
+	for _, s := range found.Stores {
+		up, lag := "", ""
+		if s.Driver != v1alpha1.DriverWebhook {
+			members := slices.DeleteFunc(slices.Clone(s.Members), func(m answers.StoreMember) bool { return !isUp(m) })
+			up = fmt.Sprintf("%d/%d", len(members), len(s.Members))
+			if len(members) > 0 {
+				lag = brief(slices.MaxFunc(members, func(a, b answers.StoreMember) int { return cmp.Compare(a.Lag, b.Lag) }).Lag)
+			}
+		}
+		rows = append(rows, []string{s.Name, driverOf(s), s.Replication, s.Primary, s.State, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
+		if s.Light == answers.Red {
+			c := s.Checks[0]
+			red = append(red, fmt.Sprintf("%s, %s: %s. See `pentad store show %[1]s`", s.Name, strings.TrimSpace(c.Member+" "+c.Name), c.Finding))
+		}
+	}
+	// Writes to a Buffer don't fail.
+	_ = writeTable(b, []string{"STORE", "DRIVER", "REPLICATION", "PRIMARY", "STATE", "UP", "LAG", "PRECHECK", "SWITCHOVER"}, rows)
+	_ = writeNotes(b, red)
+}
+
+func writeStore(b *bytes.Buffer, s *answers.OneStore) {
+	writeLine(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
+	if s.Switchover != "" {
+		writeLine(b, "A switchover moves it now: see `pentad switchover explain %s`.", s.Switchover)
+	}
+	var rows [][]string
+	for _, m := range s.Members {
+		lag := ""
+		if m.Role == answers.RoleStandby && isUp(m) {
+			lag = fmt.Sprintf("%s (%d bytes)", brief(m.Lag), m.LagBytes)
+		}
+		rows = append(rows, []string{m.Center, m.Cluster, m.Address, m.Role, m.State, m.Version, lag, m.Light, m.Doing})
+	}
+	fmt.Fprintln(b)
+	_ = writeTable(b, []string{"MEMBER", "CLUSTER", "ADDRESS", "ROLE", "STATE", "VERSION", "LAG", "PRECHECK", "DOING"}, rows)
+	if s.Driver == v1alpha1.DriverWebhook {
+		fmt.Fprintln(b, "\nThe driver webhook has no precheck, and measures nothing.")
+		return
+	}
+	fmt.Fprintln(b)
+	writeLine(b, "precheck: %s", s.Light)
+	writeChecks(b, s.Checks)
+	for _, m := range s.Moves {
+		title := m.Switchover + " (deleted)"
+		if m.Mode != "" {
+			title = fmt.Sprintf("%s (%s, %s), %s -> %s", m.Switchover, m.Mode, m.Phase, m.From, m.To)
+		}
+		fmt.Fprintln(b)
+		writeLine(b, "switchover %s, %s", title, m.Time.Format(time.RFC3339))
+		writeMove(b, m)
+	}
+}
+
+// writeChecks writes a line for each check, and one for its remedy.
+func writeChecks(out io.Writer, checks []answers.StoreCheck) {
+	members, names := len("store"), 0
+	for _, c := range checks {
+		members, names = max(members, len(c.Member)), max(names, len(c.Name))
+	}
+	for _, c := range checks {
+		writeLine(out, "  %-6s  %-*s  %-*s  %s", c.Light, members, cmp.Or(c.Member, "store"), names, c.Name, c.Finding)
+		if c.Remedy != "" {
+			writeLine(out, "  %-6s  %*s  -> %s", "", members+names+2, "", c.Remedy)
+		}
+	}
+}
+
+// writeLine writes one line, which may contain text from anywhere.
+func writeLine(out io.Writer, format string, args ...any) {
+	fmt.Fprintln(out, strings.TrimRight(strings.Map(printed, fmt.Sprintf(format, args...)), " "))
+}
+
+func driverOf(s answers.Store) string {
+	if s.Driver == v1alpha1.DriverPatroni {
+		return s.Driver + " (no fence)"
+	}
+	return s.Driver
+}
+
+func isUp(m answers.StoreMember) bool {
+	return m.State == answers.MemberOpen || m.State == answers.MemberClosed
+}
+
+// brief formats a duration with whole milliseconds, or with whole seconds from one minute on.
+func brief(d time.Duration) string {
+	if d >= time.Minute {
+		return d.Round(time.Second).String()
+	}
+	return d.Round(time.Millisecond).String()
+}

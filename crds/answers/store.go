@@ -1,0 +1,165 @@
+package answers
+
+import "time"
+
+// Stores is the answer of /v1/stores: all Stores, sorted by name, without their moves.
+type Stores struct {
+	About
+	Stores []Store `json:"stores"`
+}
+
+// OneStore is the answer of /v1/stores/NAME.
+type OneStore struct {
+	About
+	Store
+}
+
+// The lights of checks.
+const (
+	// Green needs no attention.
+	Green = "Green"
+	// Yellow means that a switchover would work, but slower or with fewer guarantees than expected.
+	Yellow = "Yellow"
+	// Red means that a switchover would fail, or break a guarantee.
+	Red = "Red"
+)
+
+// Store has the state of a Store, and what the keepers of its members have found.
+type Store struct {
+	Name string `json:"name"`
+	// Driver is webhook, postgres, mysql, quorum or patroni.
+	Driver string `json:"driver"`
+	// Replication is Synchronous or Asynchronous.
+	Replication string `json:"replication"`
+	// State, Primary, Token and Switchover are from the Store's status.
+	State      string `json:"state"`
+	Primary    string `json:"primary"`
+	Token      string `json:"token,omitempty"`
+	Switchover string `json:"switchover,omitempty"`
+	// Light is the worst light of the checks. It is empty for the driver webhook, which has no precheck.
+	Light string `json:"light,omitempty"`
+	// Members are in the order of the spec.
+	Members []StoreMember `json:"members"`
+	// Checks is the precheck, the worst first.
+	Checks []StoreCheck `json:"checks,omitempty"`
+	// Moves are the last switchovers of the store, the newest first.
+	Moves []StoreMove `json:"moves,omitempty"`
+}
+
+// The roles of members.
+const (
+	RolePrimary = "Primary"
+	RoleStandby = "Standby"
+)
+
+// The states of members.
+const (
+	// MemberOpen accepts writes, and MemberClosed refuses them.
+	MemberOpen   = "Open"
+	MemberClosed = "Closed"
+	// MemberDown has a keeper that answers, but a database that doesn't.
+	MemberDown = "Down"
+	// MemberUnknown has no current findings. Its other fields are the last ones that were reported.
+	MemberUnknown = "Unknown"
+)
+
+// StoreMember is one copy of a store. Members with the driver webhook have only Center, Cluster and Role.
+type StoreMember struct {
+	Center  string `json:"center"`
+	Cluster string `json:"cluster"`
+	// Address is host:port of the database.
+	Address string `json:"address,omitempty"`
+	// Role is what the member should be, and State is what its keeper reports.
+	Role  string `json:"role"`
+	State string `json:"state,omitempty"`
+	// Light is the worst light of the member's checks.
+	Light string `json:"light,omitempty"`
+	// Version is the database's major version.
+	Version string `json:"version,omitempty"`
+	// Lag is the age of the oldest write that the member lacks, and LagBytes is the size of all writes that it lacks.
+	Lag      time.Duration `json:"lagNanoseconds,omitempty"`
+	LagBytes uint64        `json:"lagBytes,omitempty"`
+	// Doing is the step that is under way, with its progress.
+	Doing string `json:"doing,omitempty"`
+	// Reported is the time of the last findings, by the agent's clock.
+	Reported time.Time `json:"reported,omitzero"`
+}
+
+// CheckLossLimit is the name of the check that compares a standby's lag with the Store's spec.lossLimit.
+const CheckLossLimit = "lossLimit"
+
+// StoreCheck is one result of a precheck.
+type StoreCheck struct {
+	// Member is the center of the member that the check is about. It is empty if the check is about the whole store.
+	Member string `json:"member,omitempty"`
+	Name   string `json:"name"`
+	Light  string `json:"light"`
+	// Finding says what was seen, and Remedy says what to do.
+	Finding string `json:"finding"`
+	Remedy  string `json:"remedy,omitempty"`
+}
+
+// StorePrecheck is the precheck of one store for one switchover. A check is red only if it matters for the plan and the mode.
+type StorePrecheck struct {
+	Store string `json:"store"`
+	// Light is the worst light of the checks.
+	Light string `json:"light"`
+	// Checks has the worst first.
+	Checks []StoreCheck `json:"checks"`
+}
+
+// StoreMove is what one switchover did to one store.
+type StoreMove struct {
+	Store      string `json:"store"`
+	Switchover string `json:"switchover"`
+	// Mode, Phase, From and To are empty if the Switchover was deleted. From and To are the centers of the primary.
+	Mode  string `json:"mode,omitempty"`
+	Phase string `json:"phase,omitempty"`
+	From  string `json:"from,omitempty"`
+	To    string `json:"to,omitempty"`
+	// Time is when the switchover began. If the Switchover was deleted, it is when a member first finished its part.
+	Time time.Time `json:"time,omitzero"`
+	// WithoutWrites is the time between the last commit before the switchover and the first one after it, from the database's log.
+	WithoutWrites *time.Duration `json:"withoutWritesNanoseconds,omitempty"`
+	// Parts are the parts of the members' steps, in the order of the steps.
+	Parts []StorePart `json:"parts,omitempty"`
+	// Loss is set when the old primary has counted the transactions that only it had.
+	Loss *StoreLoss `json:"loss,omitempty"`
+	// LossUnknown says that a Disaster may have lost acknowledged writes, and that the old primary has not counted them yet.
+	LossUnknown bool `json:"lossUnknown,omitempty"`
+	// Estimate stands in for Loss while LossUnknown is set. It is nil if no lag was reported.
+	Estimate *StoreLag `json:"estimate,omitempty"`
+	// OtherLosses are writes that members removed when they followed this switchover, but that no known switchover lost.
+	OtherLosses []StoreLoss `json:"otherLosses,omitempty"`
+}
+
+// StoreLag is the age of the oldest write that a member lacks, and the size of all writes that it lacks.
+type StoreLag struct {
+	Age   time.Duration `json:"ageNanoseconds"`
+	Bytes uint64        `json:"bytes"`
+}
+
+// StorePart is a part of a member's step, with its time.
+type StorePart struct {
+	Member string `json:"member"`
+	// Step is Fence, CatchUp, Promote, Open, Unfence or Follow.
+	Step string        `json:"step"`
+	Name string        `json:"name"`
+	Took time.Duration `json:"tookNanoseconds"`
+}
+
+// StoreLoss describes the transactions of an old primary that the new primary doesn't have.
+type StoreLoss struct {
+	// Member is the center of the old primary.
+	Member       string `json:"member"`
+	Transactions uint64 `json:"transactions"`
+	// Bytes is their size in the database's log.
+	Bytes uint64 `json:"bytes"`
+	// First and Last are the times of their first and last commit, if the log shows them.
+	First time.Time `json:"first,omitzero"`
+	Last  time.Time `json:"last,omitzero"`
+	// Uncounted says why they could not be counted. It is empty if the numbers are exact.
+	Uncounted string `json:"uncounted,omitempty"`
+	// Saved is the path of a copy of that part of the log, on the member's machine.
+	Saved string `json:"saved,omitempty"`
+}

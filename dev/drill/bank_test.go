@@ -1,0 +1,37 @@
+package drill
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFlagsThatDontFitAStoryWithDatabasesAreRefused(t *testing.T) {
+	for want, cfg := range map[string]Config{
+		"short: only the stories postgres and mariadb":   {Short: true},
+		`plant: "alive" needs story postgres or mariadb`: {Story: StoryUnits, Plant: PlantAlive},
+		"story mariadb has the faults asynchronous and":  {Story: StoryMariaDB, Plant: PlantRemoval},
+		"story postgres has an estate of its own":        {Story: StoryPostgres, Estate: "plain"},
+		`gateways: "on" needs story units or sale`:       {Story: StoryPostgres, Gateways: GatewaysOn},
+		`estate: "bank" needs story postgres or mariadb`: {Story: StoryDiscovery, Estate: "bank"},
+	} {
+		cfg.Data = "unused"
+		_, err := New(cfg)
+		usage(t, err, want)
+	}
+}
+
+func TestADrillWithoutItsDatabaseSaysWhatToInstall(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	data := filepath.Join(t.TempDir(), "data")
+	_, err := New(Config{Story: StoryMariaDB, Data: data, Out: io.Discard})
+	if want := "apt-get install mariadb-server"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+	if _, err := os.Stat(data); !errors.Is(err, os.ErrNotExist) {
+		t.Error("something was created")
+	}
+}

@@ -1,0 +1,71 @@
+package registry
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apiserver/pkg/audit"
+	"k8s.io/apiserver/pkg/endpoints/request"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+const (
+	// ignoredChecksAnnotation is the annotation in the audit log that lists the red checks of an approval with ignorePrecheck.
+	ignoredChecksAnnotation = "pentad.dev/ignored-checks"
+	// maxNamedChecks limits the red checks in a refusal and in the audit log.
+	maxNamedChecks = 10
+)
+
+// Precheck stops the approval of a switchover while a check of its stores is red. Findings are not replicated, so the state machine can't do
+// that. The zero value stops nothing.
+type Precheck struct {
+	// Red describes the red checks that matter for a switchover, as this server knows them.
+	Red func(*v1alpha1.Switchover) []string
+	// Ignored is called after a user has approved a switchover despite red checks. It must be set if Red is.
+	Ignored func(ctx context.Context, s *v1alpha1.Switchover, user string, red []string)
+}
+
+// precheck refuses an approval while a check is red, unless the approval ignores the precheck. It returns the ignored checks.
+func (r *mainREST) precheck(ctx context.Context, body, object runtime.Object) (ignored []string, err error) {
+	approval, ok := body.(*v1alpha1.SwitchoverApproval)
+	if !ok || r.refs.precheck.Red == nil {
+		return nil, nil
+	}
+	s := object.(*v1alpha1.Switchover)
+	if s.Status.Phase != v1alpha1.PhasePlanned || s.Spec.DryRun { // the state machine answers these
+		return nil, nil
+	}
+	red := r.refs.precheck.Red(s)
+	if more := len(red) - maxNamedChecks; more > 0 {
+		red = append(red[:maxNamedChecks], fmt.Sprintf("%d more checks are red", more))
+	}
+	switch {
+	case len(red) == 0:
+		return nil, nil
+	case approval.IgnorePrecheck:
+		audit.AddAuditAnnotation(ctx, ignoredChecksAnnotation, strings.Join(red, "; "))
+		return red, nil
+	}
+	var errs field.ErrorList
+	for _, line := range red {
+		errs = append(errs, field.Forbidden(field.NewPath("status", "storePlan"), line))
+	}
+	return nil, r.invalid(s.Name, append(errs, field.Invalid(field.NewPath("ignorePrecheck"), false,
+		"the precheck is red: correct what it found, or set ignorePrecheck (`pentad switchover approve --ignore-precheck`) to begin anyway")))
+}
+
+// reportIgnored reports the red checks that an accepted approval has ignored.
+func (r *mainREST) reportIgnored(ctx context.Context, object runtime.Object, ignored []string) {
+	if len(ignored) == 0 {
+		return
+	}
+	user := ""
+	if who, ok := request.UserFrom(ctx); ok {
+		user = who.GetName()
+	}
+	r.refs.precheck.Ignored(ctx, object.(*v1alpha1.Switchover), user, ignored)
+}

@@ -1,0 +1,78 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/stores"
+)
+
+const (
+	// storeStart is how long a new Store gets no condition PrecheckPasses while a member has no findings. An early condition would delay the
+	// first useful one by conditionInterval.
+	storeStart = 30 * time.Second
+	// maxMeasured limits the measurements in one entry, so that it stays below 1 MiB. The others follow in the next rounds.
+	maxMeasured = 1000
+	// measureRetry is how long the leader waits after a proposal of measurements that failed or was refused.
+	measureRetry = 10 * time.Second
+)
+
+// precheckObservations returns the condition PrecheckPasses that each Store should have.
+func precheckObservations(all []stores.Evidence) (observed []observation) {
+	for _, e := range all {
+		state := stores.State(e)
+		starting := e.Now.Sub(e.Store.CreationTimestamp.Time) < storeStart &&
+			slices.ContainsFunc(state.Members, func(m answers.StoreMember) bool { return m.State == answers.MemberUnknown })
+		if starting || state.Switchover != "" { // a switchover restarts and reconnects members, so their checks are red for a while
+			continue
+		}
+		c := stores.Condition(state)
+		c.Message = clipped(c.Message, intent.MaxText)
+		observed = append(observed, observation{object: e.Store, shown: e.Store.Status.Conditions, condition: c, implied: !e.Store.Spec.HasKeepers()})
+	}
+	return observed
+}
+
+// measurements returns the entries of status.measured that are missing or outdated.
+func measurements(all []stores.Evidence) (due []*intentpb.Measurement) {
+	for _, e := range all {
+		if !e.Store.Spec.HasKeepers() {
+			continue
+		}
+		for _, move := range e.Moves {
+			had, want := v1alpha1.MeasuredStore{Store: move.Store}, stores.Measured(stores.Measure(e, move))
+			if i := slices.IndexFunc(move.Status.Measured, func(m v1alpha1.MeasuredStore) bool { return m.Store == move.Store }); i >= 0 {
+				had = move.Status.Measured[i]
+			}
+			if want.Lost != nil {
+				want.Lost.Uncounted = clipped(want.Lost.Uncounted, intent.MaxUncounted)
+			}
+			if !apiequality.Semantic.DeepEqual(had, want) && len(due) < maxMeasured {
+				due = append(due, intent.Measurement(move.Switchover, want))
+			}
+		}
+	}
+	return due
+}
+
+// measureProposal returns the proposal that writes measurements.
+func measureProposal(due []*intentpb.Measurement) proposal {
+	why := "the keepers of store " + due[0].GetStore() + " have measured it"
+	if len(due) > 1 {
+		why += fmt.Sprintf(", and there are %d more measurements", len(due)-1)
+	}
+	return proposal{why: why, switchover: due[0].GetSwitchover(), command: &intentpb.Command{
+		Operation: &intentpb.Command_SetMeasured{SetMeasured: &intentpb.SetMeasured{Measurements: due}},
+	}}
+}
+
+// clipped returns at most the first n bytes of a text, without cutting a character.
+func clipped(text string, n int) string { return strings.ToValidUTF8(text[:min(len(text), n)], "") }

@@ -1,0 +1,115 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/stores"
+)
+
+// watchFindings passes the findings of keepers to the server's Watcher as they arrive, until ctx ends.
+func (s *Core) watchFindings(ctx context.Context) error {
+	watch := s.feeds.Watch()
+	defer watch.Close()
+	hasReports := func(id feed.ID) bool {
+		_, source, ok := model.SplitFeedID(id)
+		return ok && source == model.ReportsSource
+	}
+	for {
+		if slices.ContainsFunc(watch.Changed(), hasReports) {
+			s.findings.Observe(s.machine.View().Lookup(), s.feeds, time.Now())
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-watch.C():
+		}
+	}
+}
+
+// evidence returns what this server knows about all Stores. It needs no leader.
+func (s *Core) evidence(declared v1alpha1.Lookup) []stores.Evidence {
+	return s.findings.Gather(declared, s.feeds, time.Now())
+}
+
+// stores lists the states of all Stores.
+func (s *servicePages) stores(w http.ResponseWriter, _ *http.Request) {
+	declared := s.machine.View().Lookup()
+	page := answers.Stores{About: s.about(declared), Stores: []answers.Store{}}
+	for _, e := range s.evidence(declared) {
+		page.Stores = append(page.Stores, stores.State(e))
+	}
+	answer(w, page)
+}
+
+// store shows the state of one Store, with its last moves.
+func (s *servicePages) store(w http.ResponseWriter, r *http.Request) {
+	declared := s.machine.View().Lookup()
+	for _, e := range s.evidence(declared) {
+		if e.Store.Name == r.PathValue("name") {
+			page := answers.OneStore{About: s.about(declared), Store: stores.State(e)}
+			page.Moves = stores.Moves(e)
+			answer(w, page)
+			return
+		}
+	}
+	refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound, fmt.Sprintf("server %s knows no such store: `pentad store list` lists them", s.config.Name))
+}
+
+// StoreStatus sums up a Store with keepers, as one server knows it.
+type StoreStatus struct {
+	Name string `json:"name"`
+	// Red describes each red check. Yellow and Green count the other checks.
+	Red    []string `json:"red,omitempty"`
+	Yellow int      `json:"yellow"`
+	Green  int      `json:"green"`
+	// Lags has the lag of each standby that is up, by center.
+	Lags map[string]time.Duration `json:"lags,omitempty"`
+	// WithoutWrites and Lost are from the store's last switchover. They are nil until they are measured.
+	WithoutWrites *time.Duration `json:"withoutWrites,omitempty"`
+	Lost          *uint64        `json:"lost,omitempty"`
+}
+
+func (s *Core) storeStatuses() (all []StoreStatus) {
+	for _, e := range s.evidence(s.machine.View().Lookup()) {
+		if e.Store.Spec.HasKeepers() {
+			all = append(all, storeStatus(e))
+		}
+	}
+	return all
+}
+
+func storeStatus(e stores.Evidence) StoreStatus {
+	state := stores.State(e)
+	status := StoreStatus{Name: state.Name, Red: stores.Red(state.Checks), Lags: map[string]time.Duration{}}
+	for _, c := range state.Checks {
+		switch c.Light {
+		case answers.Yellow:
+			status.Yellow++
+		case answers.Green:
+			status.Green++
+		}
+	}
+	for _, m := range state.Members {
+		if m.Role == answers.RoleStandby && (m.State == answers.MemberClosed || m.State == answers.MemberOpen) {
+			status.Lags[m.Center] = m.Lag
+		}
+	}
+	if n := len(e.Moves); n > 0 {
+		last := stores.Measure(e, e.Moves[n-1])
+		status.WithoutWrites = last.WithoutWrites
+		if last.Loss != nil && last.Loss.Uncounted == "" {
+			status.Lost = &last.Loss.Transactions
+		}
+	}
+	return status
+}

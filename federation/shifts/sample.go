@@ -1,0 +1,203 @@
+package shifts
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/federation/survey"
+	"pentad.dev/pentad/federation/tiers"
+	"pentad.dev/pentad/unitization/shift"
+)
+
+// maxServices limits the services of one shift, including those that its services call.
+const maxServices = 300
+
+// sampler collects what a server knows about the services of shifts.
+type sampler struct {
+	cfg Config
+	// follower is nil while there is no shift.
+	follower *survey.Follower
+	// policies and callers are those of the declared objects at revision.
+	revision uint64
+	policies map[string]*v1alpha1.ServicePolicySpec
+	callers  []tiers.From
+	// places keeps the last result of placesOf for each service.
+	places map[string]places
+}
+
+func (s *sampler) close() {
+	if s.follower != nil {
+		s.follower.Close()
+	}
+	*s = sampler{cfg: s.cfg}
+}
+
+// sample returns a sample for each shift.
+func (s *sampler) sample(view intent.View, live []*v1alpha1.TrafficShift) (all []shift.Sample) {
+	if len(live) == 0 {
+		s.close()
+		return nil
+	}
+	s.readDeclared(view)
+	names, wanted := make([][]string, len(live)), map[string]bool{}
+	for i, o := range live {
+		names[i] = s.withCallees(&o.Spec)
+		for _, name := range names[i] {
+			wanted[name] = true
+		}
+	}
+	if s.follower == nil || !s.follower.Follows(wanted) {
+		if s.follower != nil {
+			s.follower.Close()
+		}
+		s.follower, s.places = survey.Follow(s.cfg.Feeds, wanted), map[string]places{}
+	}
+	services := s.follower.Update(s.cfg.Silent())
+	for i, o := range live {
+		sample := shift.Sample{
+			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: others(view, o),
+			Services: map[string]*shift.Service{}, WarmUp: map[string]time.Duration{}, Calls: map[string]map[string]shift.Calls{},
+		}
+		for _, name := range names[i] {
+			service, _ := services.Service(name)
+			s.addService(&sample, o, name, service)
+		}
+		s.addReports(&sample, view.Lookup(), o)
+		all = append(all, sample)
+	}
+	return all
+}
+
+func (s *sampler) readDeclared(view intent.View) {
+	if s.policies != nil && s.revision == view.Revision() {
+		return
+	}
+	s.revision, s.policies = view.Revision(), map[string]*v1alpha1.ServicePolicySpec{}
+	for p := range view.Lookup().Policies() {
+		s.policies[p.Spec.Service] = &p.Spec
+	}
+	if callers := survey.Callers(view.Lookup()); !slices.Equal(callers, s.callers) {
+		s.callers = callers
+		clear(s.places)
+	}
+}
+
+// withCallees returns the services of a spec and those that they call, the nearest first.
+func (s *sampler) withCallees(spec *v1alpha1.TrafficShiftSpec) (names []string) {
+	for _, service := range spec.Services {
+		names = append(names, service.Name)
+	}
+	for i := 0; i < len(names); i++ {
+		if policy := s.policies[names[i]]; policy != nil {
+			for _, callee := range policy.Calls {
+				if len(names) < maxServices && !slices.Contains(names, callee) {
+					names = append(names, callee)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// addService adds one service to a sample. exported is nil if no cluster exports it.
+func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, name string, exported *catalog.Service) {
+	at, ok := s.places[name]
+	if !ok || at.of != exported {
+		at = placesOf(exported, s.callers)
+		s.places[name] = at
+	}
+	reported := s.cfg.Loads.Service(name)
+	service := &shift.Service{
+		Unknown: reported.Why, Silence: reported.Silence, Demand: shift.Amounts{}, Centers: maps.Clone(at.centers), Usual: at.usual,
+	}
+	if policy := s.policies[name]; policy != nil {
+		service.Importance, service.Calls = policy.Importance, policy.Calls
+		if policy.Capacity != nil {
+			service.PerInstance, sample.WarmUp[name] = float64(policy.Capacity.CallsPerInstance), policy.Capacity.WarmAfter()
+		}
+	}
+	if exported != nil && exported.Units != nil {
+		if m := sample.Ownership.Maps[exported.Units.Unitization]; m != nil {
+			service.Owners, service.Moved = shift.Owners(exported.Units.Unitization, m, nil), shift.Owners(exported.Units.Unitization, m, o.Status.Plan)
+		}
+	}
+	arriving := map[string]load.Rate{}
+	for key, rate := range reported.Rates {
+		service.Demand[key.From] += rate.Demand()
+		arriving[key.Center] = arriving[key.Center].Add(rate)
+	}
+	for name, c := range service.Centers {
+		c.Arriving, c.Succeeding = arriving[name].Issued, arriving[name].Succeeded
+		c.Utilisation, _ = arriving[name].Utilisation.Value()
+		service.Centers[name] = c
+	}
+	calls := map[string]shift.Calls{}
+	for key, total := range reported.Totals {
+		if c := calls[key.Center]; key.Center != "" {
+			calls[key.Center] = shift.Calls{Ended: c.Ended + total.Succeeded + total.Failed, Failed: c.Failed + total.Failed}
+		}
+	}
+	sample.Services[name], sample.Calls[name] = service, calls
+}
+
+// addReports adds what the agents report about a shift.
+func (s *sampler) addReports(sample *shift.Sample, declared v1alpha1.Lookup, o *v1alpha1.TrafficShift) {
+	if !o.Status.Phase.Running() {
+		return
+	}
+	for cluster := range declared.Clusters() {
+		report, center := s.report(cluster.Name, o), cluster.Spec.Center
+		for _, result := range report.GetResults() {
+			sample.Results = append(sample.Results, shift.Result{
+				Cluster: cluster.Name, Center: center, Check: int(result.GetCheck()), Round: report.GetRound(), Value: result.GetValue(), Error: result.GetError(),
+			})
+		}
+		for _, limit := range report.GetLimits() {
+			if service := sample.Services[limit.GetService()]; service != nil {
+				c := service.Centers[center]
+				c.Limit = limit.GetMessage()
+				service.Centers[center] = c
+			}
+		}
+	}
+}
+
+// report returns the report of a cluster's agent about a shift, or nil.
+func (s *sampler) report(cluster string, o *v1alpha1.TrafficShift) *modelpb.ShiftReport {
+	log, ok := s.cfg.Feeds.Get(model.ReportsFeed(cluster))
+	if !ok {
+		return nil
+	}
+	record, ok := log.Get(model.KindShiftReport, o.Name)
+	if !ok {
+		return nil
+	}
+	report, err := model.DecodeShiftReport(o.Name, record.Value)
+	if err != nil || report.GetUid() != string(o.UID) { // the feed has refused invalid records already
+		return nil
+	}
+	return report
+}
+
+// others returns what other shifts and switchovers mean for a shift.
+func others(view intent.View, o *v1alpha1.TrafficShift) shift.Others {
+	found := shift.Others{Ownership: view.Ownership(), Shift: intent.Rival(view.Lookup(), o)}
+	for s := range view.Lookup().Switchovers() {
+		urgent := s.Status.Phase == v1alpha1.PhasePlanned && s.Spec.Mode == v1alpha1.SwitchoverDisaster && !s.Spec.DryRun &&
+			time.Now().Before(intent.Deadline(s))
+		if s.Name != o.Status.Shards.Switchover && (urgent || s.Status.Phase.Running()) {
+			found.Switchover = s.Name
+		}
+	}
+	if _, errs := intent.PlanShift(view, nextMoves(o)); len(errs) > 0 {
+		found.Unmovable = errs[0].ErrorBody()
+	}
+	return found
+}

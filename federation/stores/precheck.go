@@ -1,0 +1,121 @@
+package stores
+
+import (
+	"slices"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// hitByDisaster has the checks of a standby that a disaster elsewhere can turn red. The standby can't follow a dead primary, and its agent has
+// no permit while the servers elect a leader.
+var hitByDisaster = []string{fence.CheckRole, fence.CheckReplication, fence.CheckLag, fence.CheckOrder, fence.CheckPermit}
+
+// Prechecks returns the precheck of each store with keepers in a switchover's plan. A check stays red only if it matters for the plan and
+// the mode.
+func Prechecks(s *v1alpha1.Switchover, all []Evidence) (prechecks []answers.StorePrecheck) {
+	for _, e := range all {
+		i := slices.IndexFunc(s.Status.StorePlan, func(p v1alpha1.PlannedStore) bool { return p.Store == e.Store.Name })
+		if i < 0 || !e.Store.Spec.HasKeepers() {
+			continue
+		}
+		move, forMode := Move{s, s.Status.StorePlan[i]}, plannedChecks
+		if s.Spec.Mode == v1alpha1.SwitchoverDisaster {
+			forMode = disasterChecks
+		}
+		checks := sorted(forMode(e, move))
+		prechecks = append(prechecks, answers.StorePrecheck{Store: e.Store.Name, Light: worst(checks), Checks: checks})
+	}
+	return prechecks
+}
+
+// standingChecks returns the checks of a store while no target is chosen. Any member could be the target, so each red check counts.
+func standingChecks(e Evidence, primary string) []answers.StoreCheck {
+	c := checker{Evidence: e, primary: e.member(primary)}
+	all := c.ofStore()
+	for _, m := range e.Members {
+		all = append(all, c.ofMember(m)...)
+		if m.Center != primary && m.up() {
+			all = append(all, c.lossLimit(m.Center, m.lag(), "is"))
+		}
+	}
+	return all
+}
+
+// plannedChecks needs the old primary, the target, and enough other members.
+func plannedChecks(e Evidence, move Move) []answers.StoreCheck {
+	return yellowIf(standingChecks(e, move.Primary), func(c answers.StoreCheck) bool {
+		return c.Member != "" && c.Member != move.Primary && c.Member != move.ToPrimary
+	})
+}
+
+// disasterChecks needs only the target, and enough other members. It doesn't count what the loss of the old primary causes at the target.
+func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
+	e.Members = slices.Clone(e.Members)
+	for i := range e.Members {
+		m := &e.Members[i]
+		m.survives = m.Center != move.Primary || m.Center == move.ToPrimary
+	}
+	c := checker{Evidence: e, primary: e.member(move.Primary)}
+	all := c.ofStore()
+	for _, m := range e.Members {
+		all = append(all, c.ofMember(m)...)
+	}
+	all = yellowIf(all, func(found answers.StoreCheck) bool {
+		return found.Member != "" && (found.Member != move.ToPrimary || slices.Contains(hitByDisaster, found.Name))
+	})
+	if move.Primary == move.ToPrimary {
+		return all
+	}
+	return slices.Concat(all, c.disasterLoss(e.member(move.ToPrimary)), c.proof(move))
+}
+
+// disasterLoss compares the target's lag with spec.lossLimit. A lag grows while the primary is gone, although no writes are added. So the
+// check uses the lag from the last time that the primary worked.
+func (c checker) disasterLoss(target Member) []answers.StoreCheck {
+	if !target.up() {
+		return nil
+	}
+	before, known := c.primary.StandbyLags[target.Center]
+	found, synchronous := c.lossLimit(target.Center, target.lag(), "is"), c.Store.Spec.Replication == v1alpha1.ReplicationSynchronous
+	switch {
+	case c.primary.state() == answers.MemberOpen:
+	case known:
+		found = c.lossLimit(target.Center, before, "was")
+		found.Finding = "at the last report of the primary, " + found.Finding
+		if found.Light == answers.Red {
+			found.Remedy = "choose a target that was less behind, or accept the loss of these writes"
+		}
+	case !synchronous:
+		found.Light, found.Finding = answers.Yellow, "this server doesn't know its lag at the time when the primary failed; now "+found.Finding
+		found.Remedy = "check that it has followed the primary until the failure"
+	}
+	if found.Light == answers.Red && synchronous {
+		found.Light, found.Remedy = answers.Yellow, "expect a longer switchover: it first copies all acknowledged writes from the other members"
+	}
+	return []answers.StoreCheck{found}
+}
+
+// proof warns if a Disaster would wait for the fence of an old primary that can't report it (rule 17 of ownership).
+func (c checker) proof(move Move) []answers.StoreCheck {
+	spec := &c.Store.Spec
+	confirmed := slices.ContainsFunc(move.Spec.OldPrimaries, func(p v1alpha1.OldPrimary) bool { return p.Store == move.Store })
+	closed := c.Store.Status.State == v1alpha1.StoreClosed // an earlier switchover may have the proof
+	if c.primary.up() || spec.HoldsPermit || spec.Driver() == v1alpha1.DriverQuorum || confirmed || closed {
+		return nil
+	}
+	return []answers.StoreCheck{check(move.Primary, checkProof, answers.Yellow,
+		"it doesn't answer and holds no permit, so the switchover will wait for its fence",
+		"make sure that it is powered off, and confirm that in spec.oldPrimaries of a new Switchover")}
+}
+
+// yellowIf turns the red checks that match into yellow ones.
+func yellowIf(checks []answers.StoreCheck, match func(answers.StoreCheck) bool) []answers.StoreCheck {
+	for i, c := range checks {
+		if c.Light == answers.Red && match(c) {
+			checks[i].Light = answers.Yellow
+		}
+	}
+	return checks
+}

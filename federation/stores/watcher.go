@@ -1,0 +1,150 @@
+package stores
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// clockSamples is the number of records from which an agent's clock is estimated. A record can arrive late, but never early, so the fastest
+// one gives the best estimate.
+const clockSamples = 3
+
+// Watcher remembers what the records of findings don't show: when each arrived, and the standbys' lags while their primary worked. The zero
+// value is ready to use. It is safe for concurrent use.
+type Watcher struct {
+	mu      sync.Mutex
+	members map[memberKey]*watched
+}
+
+type memberKey struct {
+	store           types.UID
+	center, cluster string
+}
+
+// watched is the Watcher's memory of one member.
+type watched struct {
+	// position and hash identify the last record, and arrived is when the Watcher first saw it.
+	position feed.Position
+	hash     uint64
+	arrived  time.Time
+	findings *modelpb.StoreFindings
+	// ahead has, for each of the last records, the agent's time minus the time of arrival.
+	ahead []time.Duration
+	// detached is the arrival of the first record in the present series whose check of the role is red. It is zero if the last one's isn't.
+	detached    time.Time
+	standbyLags map[string]answers.StoreLag
+}
+
+// Observe reads the new findings in the feeds. Call it whenever a feed of reports has changed.
+func (w *Watcher) Observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Time) {
+	w.observe(declared, feeds, now)
+}
+
+// Gather is like Observe, and returns the Evidence of all Stores, sorted by name. Members with webhooks have no findings.
+func (w *Watcher) Gather(declared v1alpha1.Lookup, feeds *feed.Set, now time.Time) []Evidence {
+	moves := map[string][]Move{}
+	for s := range declared.Switchovers() {
+		for _, planned := range s.Status.StorePlan {
+			moves[planned.Store] = append(moves[planned.Store], Move{s, planned})
+		}
+	}
+	all := w.observe(declared, feeds, now)
+	for i := range all {
+		e := &all[i]
+		// A switchover that began before the Store was created moved an earlier Store with the same name.
+		e.Moves = slices.DeleteFunc(moves[e.Store.Name], func(m Move) bool {
+			return m.began().IsZero() || m.began().Before(e.Store.CreationTimestamp.Time)
+		})
+		slices.SortStableFunc(e.Moves, func(a, b Move) int { return a.began().Compare(b.began()) })
+	}
+	return all
+}
+
+// observe returns the Evidence of all Stores without their Moves. It forgets the members that are no longer declared.
+func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Time) (all []Evidence) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	kept := make(map[memberKey]*watched, len(w.members))
+	for s := range declared.Stores() {
+		e := Evidence{Store: s, Now: now, Members: make([]Member, len(s.Spec.Members))}
+		var primary *watched // set if the primary has new findings
+		for i, spec := range s.Spec.Members {
+			m := &e.Members[i]
+			m.StoreMember = spec
+			log, ok := feeds.Get(model.ReportsFeed(spec.Cluster))
+			if !ok || !s.Spec.HasKeepers() {
+				continue
+			}
+			key := memberKey{s.UID, spec.Center, spec.Cluster}
+			memory := w.members[key]
+			if memory == nil {
+				memory = &watched{}
+			}
+			kept[key] = memory
+			if memory.read(log, s.Name, spec.Center, now) && spec.Center == s.Status.Primary {
+				primary = memory
+			}
+			m.Silence, m.Heard = log.Age()
+			m.Findings, m.Age, m.StandbyLags = memory.findings, now.Sub(memory.arrived), memory.standbyLags
+			if !memory.detached.IsZero() && spec.Center != s.Status.Primary {
+				m.Detached = memory.arrived.Sub(memory.detached)
+			}
+			if len(memory.ahead) == clockSamples {
+				ahead := slices.Max(memory.ahead)
+				m.AgentAhead = &ahead
+			}
+		}
+		if primary != nil && s.Status.State == v1alpha1.StoreOpen && e.member(s.Status.Primary).state() == answers.MemberOpen {
+			primary.standbyLags = standbyLags(e)
+		}
+		all = append(all, e)
+	}
+	w.members = kept
+	return all
+}
+
+// read takes the member's record from the feed of its cluster, and reports whether it is new. A record about another member is ignored.
+func (m *watched) read(log *feed.Log, store, center string, now time.Time) bool {
+	record, ok := log.Get(model.KindStoreFindings, store)
+	if !ok {
+		// A restarted agent has no record at first. The last findings stay until they are stale.
+		return false
+	}
+	if record.At == m.position && record.Hash == m.hash {
+		return false
+	}
+	m.position, m.hash = record.At, record.Hash
+	findings, err := model.DecodeStoreFindings(record.Key, record.Value)
+	if err != nil || findings.GetMember() != center {
+		return false
+	}
+	m.findings, m.arrived = findings, now
+	if !isRed(findings, fence.CheckRole) {
+		m.detached = time.Time{}
+	} else if m.detached.IsZero() {
+		m.detached = now
+	}
+	m.ahead = append(m.ahead, time.UnixMilli(findings.GetReportedUnixMs()).Sub(now))
+	m.ahead = m.ahead[max(0, len(m.ahead)-clockSamples):]
+	return true
+}
+
+func standbyLags(e Evidence) map[string]answers.StoreLag {
+	lags := map[string]answers.StoreLag{}
+	for _, m := range e.Members {
+		if m.Center != e.Store.Status.Primary && m.up() {
+			lags[m.Center] = m.lag()
+		}
+	}
+	return lags
+}

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Installs database servers, and tests the drivers of stores with them. With the argument deps, it only installs them.
+#   ALL=1     also Patroni
+#   RUN=name  only the tests that match
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/need.sh
+
+# Debian keeps the server's programs out of the PATH.
+newest_postgres() { "$(printf '%s\n' /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)" "$@"; }
+need postgresql newest_postgres
+need mariadb-server /usr/sbin/mariadbd
+need mariadb-backup mariadb-backup
+need etcd-server etcd
+drivers=(postgres mysql quorum)
+if [ -n "${ALL:-}" ]; then
+	need python3-etcd /usr/bin/python3 -c 'import etcd'
+	need patroni patroni
+	drivers+=(patroni)
+fi
+[ "${1:-}" != deps ] || exit 0
+
+flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 20m)")
+[ -z "${RUN:-}" ] || flags+=(-run "$RUN")
+# The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.
+go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
+# The keeper's other tests need no servers, and are part of make test.
+go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitization/keeper

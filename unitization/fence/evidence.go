@@ -1,0 +1,98 @@
+package fence
+
+import "time"
+
+// Light is the result of a Check.
+type Light string
+
+// The lights.
+const (
+	// Green needs no attention.
+	Green Light = "Green"
+	// Yellow means that a switchover would work, but slower or with fewer guarantees than expected.
+	Yellow Light = "Yellow"
+	// Red means that a switchover would fail, or break a guarantee.
+	Red Light = "Red"
+)
+
+// The names of checks that several drivers make. A driver may add its own.
+const (
+	CheckServer      = "server"      // the database runs and answers
+	CheckPrivileges  = "privileges"  // the driver's account has all it needs, and no other account gets past the fence
+	CheckFolder      = "folder"      // the server uses the configured data folder
+	CheckRole        = "role"        // the member is open only if the order says so, and otherwise follows the primary
+	CheckReplication = "replication" // the database acknowledges writes as the Store declares
+	CheckLag         = "lag"         // how far the member is behind
+	CheckSessions    = "sessions"    // the sessions that a fence would end
+	CheckDisk        = "disk"        // free space for the data folder
+	CheckSettings    = "settings"    // the settings that a rewind or a copy needs
+	CheckFence       = "fence"       // whether the database can be fenced at all
+)
+
+// The names of the keeper's own checks that servers interpret.
+const (
+	CheckOrder   = "order"   // the member has carried out the order in force
+	CheckProcess = "process" // the keeper can start the server
+	CheckPermit  = "permit"  // the agent grants permits
+)
+
+// Check is one finding about a member.
+type Check struct {
+	Name  string `json:"name"`
+	Light Light  `json:"light"`
+	// Finding says what was seen, with its numbers.
+	Finding string `json:"finding"`
+	// Remedy says what to do. It is empty if the light is green.
+	Remedy string `json:"remedy,omitempty"`
+}
+
+// Evidence is what a driver finds out about its member. Servers compare the Evidence of all members.
+type Evidence struct {
+	Checks []Check `json:"checks"`
+	// Version is the database's major version, such as "15" or "10.11". It must be the same at all members.
+	Version string `json:"version,omitempty"`
+	// Lineage is the same at all copies of one database, such as PostgreSQL's system identifier. It is empty if the database has no such value.
+	Lineage string `json:"lineage,omitempty"`
+	// Instance differs between any two servers with separate data folders.
+	Instance string `json:"instance,omitempty"`
+	// Lag is the age of the oldest write that the member lacks, and LagBytes the size of what it lacks. Both are 0 at the primary.
+	Lag      time.Duration `json:"lag,omitempty"`
+	LagBytes uint64        `json:"lagBytes,omitempty"`
+}
+
+// Findings is what a keeper reports about its member, besides its State.
+type Findings struct {
+	// Evidence has the driver's checks and the keeper's own.
+	Evidence
+	// Time is when the Evidence was gathered, by the keeper's clock.
+	Time time.Time `json:"time"`
+	// Moves are the member's parts in the last switchovers, the oldest first. The keeper has them on disk.
+	Moves []Move `json:"moves,omitempty"`
+}
+
+// MaxMoves limits Findings.Moves.
+const MaxMoves = 8
+
+// Move is what one member did in one switchover.
+type Move struct {
+	// Switchover and UID are the switchover's name and UID.
+	Switchover string `json:"switchover"`
+	UID        string `json:"uid"`
+	// Ended is the end of the member's last step, by the keeper's clock.
+	Ended time.Time `json:"ended"`
+	// Parts are the parts of its steps, in order.
+	Parts []Part `json:"parts,omitempty"`
+	// Pause is set at the member that was opened.
+	Pause *Pause `json:"pause,omitempty"`
+	// Loss is set at a member that has rejoined after it was the primary, also if it lost nothing. It belongs to the switchover that the member
+	// first followed afterwards. Loss.Token tells which switchover caused it.
+	Loss *Loss `json:"loss,omitempty"`
+}
+
+// Part is a part of a step, with its time.
+type Part struct {
+	Action Action `json:"action"`
+	// Name is the name from Step.Doing.
+	Name string        `json:"name"`
+	Took time.Duration `json:"took"`
+}

@@ -1,0 +1,254 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// newFolder gets a new copy. It is inside the data folder, which may be a mount point.
+func (d *Driver) newFolder() string { return filepath.Join(d.config.DataDir, ownFolder, "new") }
+
+// copy replaces the member's data by a copy of the primary's. The old data stays until the new data is whole (rule 29 of stores). The member
+// serves no clients meanwhile.
+func (r *run) copy(ctx context.Context, own view, primary peer) error {
+	variables, err := r.db.named(ctx, "SHOW GLOBAL VARIABLES")
+	if err != nil {
+		return err
+	}
+	if err := r.note(func(n *notes) { n.Copy = &copyNote{Phase: loading} }); err != nil {
+		return err
+	}
+	obstacle := r.copyObstacle(ctx, variables, primary)
+	if obstacle != nil && variables["skip_networking"] == "ON" {
+		return obstacle
+	} else if obstacle != nil {
+		return errors.Join(obstacle, r.restart(ctx, shutdown))
+	}
+	r.Doing("stop", "")
+	r.disconnect()
+	if err := r.site.Server.Stop(ctx, shutdown); err != nil {
+		return err
+	}
+	return r.replace(ctx, primary, own.binlogIndex)
+}
+
+// replace makes a copy while the server doesn't run, and starts the server with it.
+func (r *run) replace(ctx context.Context, primary peer, binlogIndex string) error {
+	state, err := r.load(ctx, primary)
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(r.newFolder()))
+	}
+	if err := r.note(func(n *notes) { n.Copy = &copyNote{Phase: clearing, State: state, BinlogIndex: binlogIndex} }); err != nil {
+		return err
+	}
+	return r.connect(ctx) // Prepare places the copy
+}
+
+// copyObstacle returns the reason why a copy would fail, if that is known before it begins.
+func (r *run) copyObstacle(ctx context.Context, variables row, primary peer) error {
+	source, err := r.remote(ctx, primary.Member)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	obstacles, err := r.copyObstacles(ctx, variables, source)
+	if err == nil && len(obstacles) > 0 {
+		err = errors.New(strings.Join(obstacles, "; "))
+	}
+	return err
+}
+
+// copyObstacles lists what prevents a copy from a source to a server with these variables.
+func (d *Driver) copyObstacles(ctx context.Context, variables row, source *session) (obstacles []string, _ error) {
+	for _, name := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "aria_log_dir_path"} {
+		if !sameFile(inFolder(d.config.DataDir, variables[name]), d.config.DataDir) {
+			obstacles = append(obstacles, fmt.Sprintf("%s is %q, but a copy replaces only the data folder: move those files into it", name, variables[name]))
+		}
+	}
+	if strings.Contains(variables["innodb_data_file_path"], "/") {
+		obstacles = append(obstacles, "innodb_data_file_path names a folder, but a copy replaces only the data folder: move those files into it")
+	}
+	if len(d.config.CopyCommand) > 0 {
+		return append(obstacles, missingPrograms(d.config.CopyCommand[0], "mbstream", "mariadb-backup")...), nil
+	}
+	tables, err := source.column(ctx, `SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
+		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine <> 'InnoDB' ORDER BY 1`)
+	if len(tables) > 0 {
+		obstacles = append(obstacles, "a logical copy is consistent only for InnoDB: set copyCommand, or convert the tables "+some(tables))
+	}
+	return append(obstacles, missingPrograms("mariadb-dump", "mariadb-install-db", "mariadb")...), err
+}
+
+// load fills the new folder, and returns the value of gtid_binlog_state for it.
+func (r *run) load(ctx context.Context, primary peer) (string, error) {
+	r.Doing("copy", "")
+	if err := errors.Join(os.RemoveAll(r.newFolder()), os.MkdirAll(r.newFolder(), 0o700)); err != nil {
+		return "", err
+	}
+	load := r.loadDump
+	if len(r.config.CopyCommand) > 0 {
+		load = r.loadBackup
+	}
+	end, err := load(ctx, primary.Member)
+	if err != nil {
+		return "", err
+	}
+	after := r.ask(ctx, primary.Member, answerLimit)
+	if after.err != nil {
+		return "", after.err
+	}
+	// The copy must lie in the primary's current epoch, after the token's row.
+	copied := history{epochs: primary.epochs, state: end.list()}
+	if fork := primary.epochs[len(primary.epochs)-1].fork; primary.token() != 0 && fork.covers(end) || !end.covers(fork) ||
+		!copied.within(after.history) {
+		return "", fmt.Errorf("the copy ends at %q, but the primary was opened at %q and is now at %q: the copy must be a new one of the primary",
+			end, fork, after.at())
+	}
+	return formatGTIDs(after.stateAt(end)), filepath.WalkDir(r.newFolder(), func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return syncPath(path)
+	})
+}
+
+func syncPath(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// placeCopy replaces the content of the data folder by a whole new copy, if there is one. The server must not run. Each phase can be repeated.
+func (d *Driver) placeCopy() error {
+	n, err := d.notes()
+	if err != nil {
+		return err
+	}
+	advance := func(phase string) error {
+		if err := syncPath(d.config.DataDir); err != nil {
+			return err
+		}
+		return d.note(func(n *notes) { n.Copy.Phase = phase })
+	}
+	switch n.phase() {
+	case loading:
+		return os.RemoveAll(d.newFolder())
+	case clearing:
+		if _, err := os.Stat(filepath.Join(d.newFolder(), "mysql")); err != nil {
+			return err
+		}
+		if err := d.clearFolder(n.Copy.BinlogIndex); err != nil {
+			return err
+		}
+		if err := advance(moving); err != nil {
+			return err
+		}
+		fallthrough
+	case moving:
+		entries, err := os.ReadDir(d.newFolder())
+		if err != nil {
+			return err
+		}
+		for _, entry := range entries {
+			if name := entry.Name(); !kept(entry) {
+				if err := os.Rename(filepath.Join(d.newFolder(), name), filepath.Join(d.config.DataDir, name)); err != nil {
+					return err
+				}
+			}
+		}
+		if err := advance(placed); err != nil {
+			return err
+		}
+		fallthrough
+	case placed:
+		return os.RemoveAll(d.newFolder())
+	}
+	return nil
+}
+
+// kept reports whether an entry of the data folder belongs to the machine, and not to the data.
+func kept(entry fs.DirEntry) bool {
+	name := entry.Name()
+	return name == ownFolder || name == "lost+found" ||
+		!entry.IsDir() && slices.Contains([]string{".cnf", ".pem", ".crt", ".key", ".enc", ".flag", ".err"}, filepath.Ext(name))
+}
+
+func (d *Driver) clearFolder(binlogIndex string) error {
+	var old []string
+	if binlogIndex != "" {
+		files, err := logFiles(d.config.DataDir, binlogIndex)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		old = append(files, strings.TrimSuffix(binlogIndex, ".index")+".state", binlogIndex)
+	}
+	entries, err := os.ReadDir(d.config.DataDir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !kept(entry) {
+			old = append(old, entry.Name())
+		}
+	}
+	for _, name := range old {
+		if err := os.RemoveAll(inFolder(d.config.DataDir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finishCopy tells the server the position of a copy that was just placed. The copy has brought its source's old gtid_slave_pos along.
+func (r *run) finishCopy(ctx context.Context) error {
+	n, err := r.notes()
+	if err != nil || n.phase() != placed {
+		return err
+	}
+	at, err := parsePosition(n.Copy.State)
+	if err != nil {
+		return err
+	}
+	if err := r.db.exec(ctx, "RESET MASTER"); err != nil {
+		return err
+	}
+	if err := r.db.exec(ctx, "SET GLOBAL gtid_binlog_state = ?", n.Copy.State); err != nil {
+		return err
+	}
+	if err := r.db.exec(ctx, "SET GLOBAL gtid_slave_pos = ?", at.String()); err != nil {
+		return err
+	}
+	return r.note(func(n *notes) { n.Copy = nil })
+}
+
+// abandonCopy makes a member reachable again that was waiting for a new copy.
+func (r *run) abandonCopy(ctx context.Context) error {
+	n, err := r.notes()
+	if err != nil {
+		return err
+	}
+	if n.phase() == loading {
+		if err := r.note(func(n *notes) { n.Copy = nil }); err != nil {
+			return err
+		}
+	}
+	var hidden bool
+	if err := r.db.QueryRowContext(ctx, "SELECT @@skip_networking").Scan(&hidden); err != nil || !hidden {
+		return err
+	}
+	if err := r.restart(ctx, shutdown); err != nil {
+		return err
+	}
+	if err := r.db.QueryRowContext(ctx, "SELECT @@skip_networking").Scan(&hidden); err != nil || !hidden {
+		return err
+	}
+	return errors.New("the server accepts no TCP connections: remove skip_networking from its configuration")
+}

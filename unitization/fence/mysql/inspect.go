@@ -1,0 +1,171 @@
+package mysql
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"pentad.dev/pentad/unitization/fence"
+)
+
+const (
+	// inspectLimit limits Inspect, and primaryLimit its questions to the primary.
+	inspectLimit, primaryLimit = 4 * time.Second, 1500 * time.Millisecond
+	// readOnlyAdmin is the bit of the privilege READ_ONLY ADMIN in mysql.global_priv (sql/privilege.h of MariaDB).
+	readOnlyAdmin = 1 << 33
+)
+
+// facts are what Inspect reads. The checks are pure functions of them.
+type facts struct {
+	task              fence.Task
+	user, dataDir     string
+	wrongFolder       bool
+	own               view
+	variables, status row
+	grants            []string
+	// accounts and routines get past read_only, and so do the events with the column privileged.
+	accounts, events []row
+	routines         []string
+	// large counts the transactions whose rollback would take long.
+	sessions, large int
+	free, total     uint64
+	obstacles       []string
+	// primary is the member that this one should follow. It is nil if there is none.
+	primary *peer
+	// behind is the number of transactions that the member lacks, and lag the age of the oldest one.
+	behind   uint64
+	lag      time.Duration
+	lagBytes uint64
+	// unread has the error of each part that could not be read, by the name of its check.
+	unread map[string]error
+}
+
+// Inspect implements fence.Database.
+func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	f, err := d.gather(ctx, task)
+	if err != nil || len(f.unread) > 0 { // a Fence beside this call may have ended its session
+		f, err = d.gather(ctx, task)
+	}
+	if err != nil {
+		return fence.Evidence{Checks: d.unreachable(err)}
+	}
+	instance := sha256.Sum256(fmt.Append(nil, f.variables["hostname"], "\x00", f.variables["server_id"], "\x00", f.variables["datadir"]))
+	major, minor, _ := parseVersion(f.variables["version"])
+	return fence.Evidence{
+		Checks: f.checks(), Version: fmt.Sprintf("%d.%d", major, minor), Lineage: f.own.lineage, Instance: fmt.Sprintf("%x", instance[:8]),
+		Lag: f.lag, LagBytes: f.lagBytes,
+	}
+}
+
+// unreachable returns the checks of a member whose server gives no answer.
+func (d *Driver) unreachable(err error) []fence.Check {
+	remedy := "Read the server's error log, and check the field socket in the keeper's configuration."
+	switch {
+	case errors.Is(err, errOracle):
+		remedy = "Use MariaDB, or the driver webhook."
+	case final(err):
+		remedy = "Run the setup SQL of docs/stores/mariadb.md, and check the fields user and passwordFile in the keeper's configuration."
+	}
+	checks := []fence.Check{red(fence.CheckServer, remedy, "The driver can't use the server: %v.", err)}
+	if err := d.checkFolder(); errors.Is(err, fence.ErrNoData) {
+		checks = append(checks, red(fence.CheckFolder, "Wait until the member has copied the primary.", "%v.", err))
+	} else if err != nil {
+		checks = append(checks, red(fence.CheckFolder, "Correct dataDir in the keeper's configuration.", "%v.", err))
+	}
+	return checks
+}
+
+func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
+	s, err := d.local(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	f := &facts{task: task, user: d.config.User, dataDir: d.config.DataDir, unread: map[string]error{}}
+	if f.variables, err = s.named(ctx, "SHOW GLOBAL VARIABLES"); err != nil {
+		return nil, err
+	}
+	if f.status, err = s.named(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"); err != nil {
+		return nil, err
+	}
+	if f.grants, err = s.column(ctx, "SHOW GRANTS"); err != nil {
+		return nil, err
+	}
+	read := func(check string, err error) {
+		if err != nil {
+			f.unread[check] = err
+		}
+	}
+	if f.wrongFolder = !sameFile(f.variables["datadir"], d.config.DataDir); !f.wrongFolder {
+		f.obstacles, err = d.copyObstacles(ctx, f.variables, s)
+		read(fence.CheckSettings, err)
+	}
+	// The primary comes first. A member that keeps up then has everything that the primary had.
+	var logs []row
+	if target, ok := task.Target(); ok && task.Action() == fence.Follow {
+		f.primary, logs = d.askPrimary(ctx, target)
+	}
+	f.own, err = s.look(ctx)
+	read(fence.CheckRole, err)
+	if err == nil {
+		d.measureLag(f, logs)
+	}
+	read(fence.CheckFence, f.readBypasses(ctx, s))
+	read(fence.CheckSessions, f.readSessions(ctx, s))
+	f.free, f.total, err = diskSpace(d.config.DataDir)
+	read(fence.CheckDisk, err)
+	return f, nil
+}
+
+// askPrimary also returns the primary's binlogs with their sizes, if it can read them.
+func (d *Driver) askPrimary(ctx context.Context, m fence.Member) (*peer, []row) {
+	ctx, cancel := context.WithTimeout(ctx, primaryLimit)
+	defer cancel()
+	p := &peer{Member: m}
+	s, err := d.remote(ctx, m)
+	if p.err = err; err != nil {
+		return p, nil
+	}
+	defer s.close()
+	p.view, p.err = s.look(ctx)
+	logs, _ := s.rows(ctx, "SHOW BINARY LOGS")
+	return p, logs
+}
+
+func (f *facts) readSessions(ctx context.Context, s *session) error {
+	all, err := s.rows(ctx, "SHOW PROCESSLIST")
+	if err != nil {
+		return err
+	}
+	for _, process := range all {
+		if isClient(process) && process["User"] != f.user {
+			f.sessions++
+		}
+	}
+	return s.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_rows_modified > 10000").Scan(&f.large)
+}
+
+// readBypasses finds everything that may write in spite of read_only. An account with a role counts if the role has the privilege.
+func (f *facts) readBypasses(ctx context.Context, s *session) (err error) {
+	with := `WITH RECURSIVE privileged (user, host) AS (
+		SELECT user, host FROM mysql.global_priv WHERE CAST(JSON_VALUE(priv, '$.access') AS UNSIGNED) & ` + strconv.Itoa(readOnlyAdmin) + `
+		UNION SELECT m.user, m.host FROM mysql.roles_mapping m JOIN privileged p ON p.host = '' AND m.role = p.user) `
+	const isPrivileged = "definer IN (SELECT CONCAT(user, '@', host) FROM privileged)"
+	f.accounts, err = s.rows(ctx, with+`SELECT user, host FROM privileged JOIN mysql.global_priv USING (user, host)
+		WHERE (host <> '' OR user = 'PUBLIC') AND COALESCE(JSON_VALUE(priv, '$.account_locked'), 0) IN ('0', 'false') ORDER BY user, host`)
+	if err != nil {
+		return err
+	}
+	f.events, err = s.rows(ctx, with+"SELECT CONCAT(db, '.', name) AS name, status, "+isPrivileged+" AS privileged FROM mysql.event ORDER BY 1")
+	if err != nil {
+		return err
+	}
+	f.routines, err = s.column(ctx, with+`SELECT CONCAT(db, '.', name) FROM mysql.proc
+		WHERE db NOT IN ('mysql', 'sys') AND security_type = 'DEFINER' AND `+isPrivileged+" ORDER BY 1")
+	return err
+}

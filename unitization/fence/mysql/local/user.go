@@ -1,0 +1,20 @@
+package local
+
+import (
+	"errors"
+	"os"
+	"syscall"
+)
+
+// LeaveRoot makes this process run as the servers' user if it runs as root, as a keeper does. A test that calls the driver in its own
+// process calls LeaveRoot first.
+func LeaveRoot() error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	uid, gid, err := serverIDs()
+	if err != nil {
+		return err
+	}
+	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
+}

@@ -1,0 +1,93 @@
+package mysql
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// notes are what the driver must remember after a crash. They are in the driver's folder, so no copy replaces them.
+type notes struct {
+	// WasPrimary is the answer for fence.Launch. It is nil until the driver first sees the data folder.
+	WasPrimary *bool `json:"wasPrimary,omitempty"`
+	// Primary is set from the member's time as the primary until it has reported its loss.
+	Primary *primaryNote `json:"primary,omitempty"`
+	// Copy is set while a new copy replaces the data folder.
+	Copy *copyNote `json:"copy,omitempty"`
+}
+
+// primaryNote has what Prepare needs to know about a primary whose server doesn't run.
+type primaryNote struct {
+	Token       uint64         `json:"token,string"`
+	Synchronous bool           `json:"synchronous,omitempty"`
+	Others      []fence.Member `json:"others,omitempty"`
+	Lineage     string         `json:"lineage,omitempty"`
+	BinlogIndex string         `json:"binlogIndex,omitempty"`
+	// Loss was counted before a start that may have truncated the binlog.
+	Loss *fence.Loss `json:"loss,omitempty"`
+}
+
+// The phases of a copy.
+const (
+	loading  = "loading"  // the old data is whole, and the new data is not
+	clearing = "clearing" // the new data is whole, and the old data is being deleted
+	moving   = "moving"   // the new data moves into the data folder
+	placed   = "placed"   // the server doesn't know the position of its new data yet
+)
+
+type copyNote struct {
+	Phase string `json:"phase"`
+	// State is the value of gtid_binlog_state for the new data.
+	State string `json:"state,omitempty"`
+	// BinlogIndex belongs to the old data. It may be outside the data folder.
+	BinlogIndex string `json:"binlogIndex,omitempty"`
+}
+
+func (n notes) phase() string {
+	if n.Copy == nil {
+		return ""
+	}
+	return n.Copy.Phase
+}
+
+func (d *Driver) notesFile() string { return filepath.Join(d.site.Folder, "mysql.json") }
+
+func (d *Driver) notes() (n notes, _ error) {
+	text, err := os.ReadFile(d.notesFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return n, nil
+	} else if err != nil {
+		return n, err
+	}
+	if err := json.Unmarshal(text, &n); err != nil {
+		return n, fmt.Errorf("%s is damaged: %w", d.notesFile(), err)
+	}
+	return n, nil
+}
+
+// note changes the notes durably. It writes nothing if they stay the same, so repeated steps work on a full disk.
+func (d *Driver) note(change func(*notes)) error {
+	d.noting.Lock()
+	defer d.noting.Unlock()
+	n, err := d.notes()
+	if err != nil {
+		return err
+	}
+	before, _ := json.Marshal(n)
+	change(&n)
+	after, err := json.Marshal(n)
+	if err != nil || bytes.Equal(before, after) {
+		return err
+	}
+	if err := os.MkdirAll(d.site.Folder, 0o700); err != nil {
+		return err
+	}
+	return process.ReplaceFile(d.notesFile(), after, 0o600)
+}

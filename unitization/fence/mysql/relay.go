@@ -1,0 +1,205 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// drain stops a replica's connection to its source, and applies its whole relay log. The primary may have acknowledged all of it (rule 9 of
+// stores).
+func (r *run) drain(ctx context.Context) error {
+	l, named, err := r.db.links(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range named {
+		if err := r.db.exec(ctx, "STOP SLAVE ?", name); err != nil {
+			return err
+		}
+	}
+	if l == nil {
+		return nil
+	}
+	if l.receives() {
+		r.Doing("disconnect", "")
+		if err := r.db.exec(ctx, "STOP SLAVE IO_THREAD"); err != nil {
+			return err
+		}
+		if l, _, err = r.db.links(ctx); err != nil {
+			return err
+		}
+	}
+	if r.faults.ignoreRelayLog.Active() {
+		return nil
+	}
+	r.Doing("apply", "")
+	if !l.applies() || !l.usesGTIDs() {
+		return r.salvage(ctx, l)
+	}
+	received, err := parsePosition(l["Gtid_IO_Pos"])
+	if err != nil {
+		return err
+	}
+	return r.await(ctx, received, false)
+}
+
+// salvage applies the relay log of a replica whose two threads are stopped, as after a restart. With GTIDs, START SLAVE would delete that
+// log. So salvage finds the first transaction that is missing, and lets the server go on from there without GTIDs.
+func (r *run) salvage(ctx context.Context, l link) error {
+	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
+		return err
+	}
+	own, err := r.db.look(ctx)
+	if err != nil {
+		return err
+	}
+	var index string
+	if err := r.db.QueryRowContext(ctx, "SELECT COALESCE(@@relay_log_index, '')").Scan(&index); err != nil {
+		return err
+	}
+	if name := l["Relay_Log_File"]; index == "" {
+		index = strings.TrimSuffix(name, filepath.Ext(name)) + ".index"
+	}
+	files, err := logFiles(r.config.DataDir, index)
+	if err != nil {
+		return fmt.Errorf("read the relay log: %w", err)
+	}
+	var first *transaction
+	at, end, empty := own.at(), position{}, true
+	s := scanner{found: func(t transaction) {
+		if empty = false; at.has(t.gtid) {
+			return
+		}
+		if end[t.domain] = t.gtid; first == nil {
+			first = &t
+		}
+	}}
+	for _, file := range files {
+		if err := s.file(ctx, r.config.DataDir, file); err != nil {
+			return fmt.Errorf("read the relay log: %w", err)
+		}
+	}
+	if empty {
+		return nil
+	}
+	if first != nil {
+		err := r.db.exec(ctx, "CHANGE MASTER TO master_use_gtid = no, relay_log_file = ?, relay_log_pos = ?", filepath.Base(first.file), first.offset)
+		if err == nil {
+			err = r.startReplication(ctx, "START SLAVE SQL_THREAD")
+		}
+		if err == nil {
+			err = r.await(ctx, end, false)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	// This deletes the relay log, so that the next step needn't read it.
+	return r.db.script(ctx, "STOP SLAVE", "CHANGE MASTER TO master_use_gtid = slave_pos")
+}
+
+// startReplication turns the primary's half of semi-sync off first. With it, a replica would wait for a replica of its own (rule 10 of stores).
+func (r *run) startReplication(ctx context.Context, statement string) error {
+	if err := r.stopWaiting(ctx); err != nil {
+		return err
+	}
+	return r.db.exec(ctx, statement)
+}
+
+// stopWaiting releases all commits that wait for a replica. The member must be closed.
+func (r *run) stopWaiting(ctx context.Context) error {
+	if r.faults.keepSemiSync.Active() {
+		return nil
+	}
+	return r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = 0")
+}
+
+// await returns when the replica has applied a position. It fails if a thread that it needs has stopped.
+func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
+	for {
+		var result int
+		if err := r.db.QueryRowContext(ctx, "SELECT MASTER_GTID_WAIT(?, 0.1)", goal.String()).Scan(&result); err != nil {
+			return fmt.Errorf("wait for the position %s: %w", goal, err)
+		}
+		if result == 0 {
+			return nil
+		}
+		l, _, err := r.db.links(ctx)
+		if err != nil {
+			return err
+		}
+		if !l.applies() || fromSource && l.failure() != nil || fromSource && !l.receives() {
+			return errors.Join(fmt.Errorf("replication has stopped at %s, before %s", l["Gtid_Slave_Pos"], goal), l.failure())
+		}
+	}
+}
+
+// replicateFrom makes a member with an applied relay log copy from a source. acknowledge turns the replica's half of semi-sync on.
+func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool) error {
+	host, portText, err := net.SplitHostPort(source.Address)
+	if err != nil {
+		return err
+	}
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil {
+		return fmt.Errorf("member %s: the address %q has no valid port", source.Name, source.Address)
+	}
+	password, err := r.password()
+	if err != nil {
+		return err
+	}
+	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
+		return err
+	}
+	own, err := r.db.look(ctx)
+	if err != nil {
+		return err
+	}
+	if own.serverID == source.serverID {
+		return fmt.Errorf("member %s has the same server_id, %d: give each member its own", source.Name, own.serverID)
+	}
+	if at := own.at(); !own.applied.covers(at) { // an old primary has its own writes only in its binlog
+		if err := r.db.exec(ctx, "SET GLOBAL gtid_slave_pos = ?", at.String()); err != nil {
+			return err
+		}
+	}
+	// A replica skips transactions with its own server_id, unless it is semi-synchronous. It needs them back after it has lost the end of its binlog.
+	for _, g := range append(source.received().list(), source.state...) {
+		acknowledge = acknowledge || g.server == own.serverID && !own.at().has(g)
+	}
+	if err := r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled = ?", acknowledge); err != nil {
+		return err
+	}
+	change := "CHANGE MASTER TO master_host = ?, master_port = ?, master_user = ?, master_password = ?, master_use_gtid = slave_pos, " +
+		"master_connect_retry = 1, master_heartbeat_period = 1"
+	args := []any{host, port, r.config.User, password}
+	if r.config.CAFile != "" {
+		change, args = change+", master_ssl = 1, master_ssl_verify_server_cert = 1, master_ssl_ca = ?", append(args, r.config.CAFile)
+	}
+	if _, err := r.db.ExecContext(ctx, change, args...); err != nil {
+		return fmt.Errorf("change the source to member %s: %w", source.Name, withoutStatement(err))
+	}
+	return r.startReplication(ctx, "START SLAVE")
+}
+
+// fetch copies from a closed member up to the end of its relay log, and disconnects again.
+func (r *run) fetch(ctx context.Context, source peer) error {
+	r.Doing("fetch", "from "+source.Name)
+	if err := r.replicateFrom(ctx, source, false); err != nil {
+		return err
+	}
+	if err := r.await(ctx, source.received(), true); err != nil {
+		return fmt.Errorf("copy from member %s: %w", source.Name, err)
+	}
+	return r.drain(ctx)
+}
+
+// follows reports whether the link leads to a member, as the driver would set it up.
+func (l link) follows(m fence.Member) bool { return l.source() == m.Address && l.usesGTIDs() }

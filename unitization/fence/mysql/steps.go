@@ -1,0 +1,244 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pentad.dev/pentad/unitization/fence"
+)
+
+const (
+	// noTimeLimit is the value of rpl_semi_sync_master_timeout in a synchronous store: ten years, in milliseconds.
+	noTimeLimit = 10 * 365 * 24 * 3600 * 1000
+	// reclaimLimit is how long a restarted primary waits for the other members' positions.
+	reclaimLimit = time.Second
+)
+
+// Fence implements fence.Database.
+func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
+	d.releaseReserve()
+	return d.step(ctx, step, func(r *run, ctx context.Context) error {
+		if err := r.shut(ctx, false); err != nil {
+			return err
+		}
+		if err := r.abandonCopy(ctx); err != nil {
+			return err
+		}
+		return r.drain(ctx)
+	})
+}
+
+// shut closes the member if it is open, or if it has no source and so may have been the primary. A replica keeps its readers.
+func (r *run) shut(ctx context.Context, haltWaiting bool) error {
+	var open bool
+	if err := r.db.QueryRowContext(ctx, "SELECT NOT @@read_only").Scan(&open); err != nil {
+		return err
+	}
+	// If the account may not read the link, the member closes all the same.
+	if l, _, err := r.db.links(ctx); open || l == nil || err != nil {
+		if err := r.close(ctx, haltWaiting); err != nil {
+			return err
+		}
+	}
+	return r.stopWaiting(ctx)
+}
+
+// CatchUp implements fence.Database.
+func (d *Driver) CatchUp(ctx context.Context, step fence.Step) error {
+	return d.step(ctx, step, (*run).catchUp)
+}
+
+func (r *run) catchUp(ctx context.Context) error {
+	own, err := r.closeAndDrain(ctx)
+	goal := r.Order.Position
+	if err != nil || own.position().Compare(goal) >= 0 {
+		return err
+	}
+	r.Doing("find", "")
+	refusal := func(p peer) error {
+		switch {
+		case p.err != nil:
+			return p.err
+		case p.lineage != own.lineage:
+			return fmt.Errorf("member %s has another database", p.Name)
+		case p.open:
+			return fmt.Errorf("member %s is open", p.Name)
+		case p.position().Compare(goal) < 0:
+			return fmt.Errorf("member %s has only %s", p.Name, p.position())
+		case !own.within(p.history):
+			return fmt.Errorf("member %s lacks transactions that this member has: abort the switchover, and choose another target", p.Name)
+		}
+		return nil
+	}
+	errs := []error{fmt.Errorf("no closed member can supply the position %s", goal)}
+	for others := r.Others(); len(others) > 0; {
+		for _, p := range r.askAll(ctx, others, answerLimit, func(p peer) bool { return refusal(p) == nil }) {
+			others = slices.DeleteFunc(others, func(m fence.Member) bool { return m == p.Member })
+			err := refusal(p)
+			if err == nil {
+				p.link = nil // what it has applied is enough
+				if err = r.fetch(ctx, p); err == nil {
+					return nil
+				}
+				err = errors.Join(err, r.drain(ctx))
+			}
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// closeAndDrain returns the view of a member that is closed, and has applied its relay log.
+func (r *run) closeAndDrain(ctx context.Context) (view, error) {
+	own, err := r.db.look(ctx)
+	if err == nil && own.open {
+		err = r.shut(ctx, false)
+	}
+	if err == nil {
+		err = r.abandonCopy(ctx)
+	}
+	if err == nil {
+		err = r.drain(ctx)
+	}
+	if err != nil {
+		return own, err
+	}
+	return r.db.look(ctx)
+}
+
+// Promote implements fence.Database.
+func (d *Driver) Promote(ctx context.Context, step fence.Step) error {
+	return d.step(ctx, step, func(r *run, ctx context.Context) error {
+		own, err := r.db.look(ctx)
+		if err != nil || own.open && own.token() == r.Order.Token {
+			return err
+		}
+		if own, err = r.closeAndDrain(ctx); err != nil {
+			return err
+		}
+		return r.detach(ctx, own)
+	})
+}
+
+// detach removes the source of a member that has applied its relay log.
+func (r *run) detach(ctx context.Context, own view) error {
+	if own.link == nil {
+		return nil
+	}
+	r.Doing("detach", "")
+	return r.db.script(ctx, "STOP SLAVE", "RESET SLAVE ALL")
+}
+
+// Open implements fence.Database.
+func (d *Driver) Open(ctx context.Context, step fence.Step) error {
+	return d.step(ctx, step, (*run).openMember)
+}
+
+func (r *run) openMember(ctx context.Context) error {
+	token := r.Order.Token
+	own, err := r.db.look(ctx)
+	switch {
+	case err != nil:
+		return err
+	case r.Acknowledgements > 1:
+		return fmt.Errorf("acknowledgements: is %d, but MariaDB waits for only one replica", r.Acknowledgements)
+	case own.binlogIndex == "":
+		return errors.New("the server has no binlog: set log_bin in its configuration")
+	case token != 0 && own.token() > token:
+		return fmt.Errorf("%w: the table pentad.token has %d, and the order has %d", fence.ErrLowerToken, own.token(), token)
+	}
+	before, err := r.notes()
+	if err != nil {
+		return err
+	}
+	if !own.open || own.link != nil {
+		if own, err = r.takeOver(ctx, before); err != nil {
+			return err
+		}
+	}
+	r.Doing("open", "")
+	if err := r.setWaiting(ctx, before); err != nil {
+		return err
+	}
+	err = r.note(func(n *notes) {
+		n.Primary = &primaryNote{
+			Token: max(token, own.token()), Synchronous: r.Acknowledgements > 0, Others: r.Others(), Lineage: own.lineage, BinlogIndex: own.binlogIndex,
+		}
+	})
+	if err != nil {
+		return err
+	}
+	// In the row format, the binlog names the table, so a count of lost transactions can leave the driver's own out.
+	if err := r.db.exec(ctx, "SET binlog_format = ROW"); err != nil {
+		return err
+	}
+	// The token comes before all other writes, so that a position never has an older token than its last write. In a synchronous store, this
+	// returns when a replica follows.
+	if own.find(token) < 0 {
+		r.Doing("token", "")
+		if err := r.db.exec(ctx, "INSERT IGNORE INTO pentad.token (token, member, fork) VALUES (?, ?, ?)", token, r.Self, own.at().String()); err != nil {
+			return err
+		}
+	}
+	r.startedClosed.Store(false)
+	if err := r.db.exec(ctx, "SET GLOBAL read_only = 0"); err != nil {
+		return err
+	}
+	r.keepReserve()
+	return r.db.exec(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
+}
+
+// takeOver returns the view of a member that has no source, and all writes that it must have as the primary.
+func (r *run) takeOver(ctx context.Context, before notes) (view, error) {
+	own, err := r.closeAndDrain(ctx)
+	if err != nil {
+		return own, err
+	}
+	if before.Primary != nil && r.startedClosed.Load() && !r.faults.skipReclaim.Active() {
+		if own, err = r.reclaim(ctx, own); err != nil {
+			return own, err
+		}
+	}
+	return own, r.detach(ctx, own)
+}
+
+// reclaim fetches the writes that a restarted primary has sent to its replicas, but no longer has itself (rule 11 of stores).
+func (r *run) reclaim(ctx context.Context, own view) (view, error) {
+	r.Doing("compare", "")
+	for _, p := range r.askAll(ctx, r.Others(), reclaimLimit, func(peer) bool { return false }) {
+		ahead := p.history
+		ahead.state = append(p.received().list(), p.state...)
+		if p.err != nil || p.open || p.lineage != own.lineage || p.token() > r.Order.Token || p.token() < own.token() ||
+			own.at().covers(ahead.at()) || !own.within(ahead) {
+			continue
+		}
+		// Writes that an administrator made at that replica don't belong to the store.
+		if slices.ContainsFunc(ahead.at().list(), func(g gtid) bool { return !own.at().has(g) && g.server != own.serverID }) {
+			continue
+		}
+		err := r.fetch(ctx, p)
+		if err == nil {
+			own, err = r.db.look(ctx)
+		}
+		if err != nil {
+			return own, err
+		}
+	}
+	return own, ctx.Err()
+}
+
+// setWaiting makes commits wait for a replica if the Store is synchronous. It never weakens a database that it has only adopted: Inspect
+// reports that the Store differs.
+func (r *run) setWaiting(ctx context.Context, before notes) error {
+	if r.Acknowledgements > 0 {
+		return r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_master_timeout = ?, GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, "+
+			"GLOBAL rpl_semi_sync_master_wait_no_slave = 1, GLOBAL rpl_semi_sync_master_enabled = 1", int64(noTimeLimit))
+	}
+	if r.Order.Token != 0 || before.Primary != nil && before.Primary.Synchronous {
+		return r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = 0")
+	}
+	return nil
+}

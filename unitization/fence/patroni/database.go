@@ -1,0 +1,123 @@
+package patroni
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"pentad.dev/pentad/process/outbound"
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// databases sends queries to PostgreSQL. Each query has its own connection, because Patroni restarts servers and changes leaders.
+type databases struct {
+	cfg     Database
+	tls     *tls.Config
+	allowed outbound.AllowList
+}
+
+// server is the address of a database. If it is foreign, it comes from the Store and not from Patroni.
+type server struct {
+	address string
+	foreign bool
+}
+
+func serverOf(n node) server { return server{address: n.address()} }
+
+func serverAt(m fence.Member) server { return server{address: m.Address, foreign: true} }
+
+// query runs a statement, and scans its first row. Without a row, it returns pgx.ErrNoRows.
+func (d *databases) query(ctx context.Context, at server, sql string, args []any, into ...any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	conn, err := d.connect(ctx, at)
+	if err == nil {
+		defer conn.Close(ctx)
+		err = conn.QueryRow(ctx, sql, args...).Scan(into...)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case refused(err):
+		return fmt.Errorf("PostgreSQL at %s: %w: create the table pentad.patroni and the driver's role, as the manual shows", at.address, err)
+	}
+	return fmt.Errorf("PostgreSQL at %s: %w", at.address, err)
+}
+
+// refused reports whether PostgreSQL misses a table, a function or a privilege.
+func refused(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && (e.Code == "42P01" || e.Code == "3F000" || e.Code == "42883" || e.Code == "42501")
+}
+
+func (d *databases) connect(ctx context.Context, at server) (*pgx.Conn, error) {
+	host, portText, err := net.SplitHostPort(at.address)
+	if err != nil {
+		return nil, err
+	}
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil {
+		return nil, err
+	}
+	// All fields that select a server or an account are set below, so the variables of libpq have no effect on them.
+	config, err := pgx.ParseConfig("host=localhost sslmode=disable target_session_attrs=any")
+	if err != nil {
+		return nil, err
+	}
+	if config.Password, err = d.cfg.Password(); err != nil {
+		return nil, fmt.Errorf("patroni.database.%w", err)
+	}
+	config.Host, config.Port, config.User, config.Database = host, uint16(port), d.cfg.User, cmp.Or(d.cfg.Name, "postgres")
+	config.RuntimeParams = map[string]string{"application_name": "pentad", "search_path": "pg_catalog"}
+	if d.tls != nil {
+		config.TLSConfig = d.tls.Clone()
+		config.TLSConfig.ServerName = host
+	}
+	if at.foreign {
+		config.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
+		config.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return outbound.System().Dial(ctx, at.address, d.allowed)
+		}
+	}
+	return pgx.ConnectConfig(ctx, config)
+}
+
+// state is what one database says about itself.
+type state struct {
+	open bool
+	// position has the newest token in the table, and the end of the log.
+	position fence.Position
+	// streaming says that the server receives the log. stands says that it has no source, and has replayed all it has.
+	streaming, stands bool
+}
+
+// stateQuery finds the end of the replay by the wait event of the startup process, which waits there only when it has no more log.
+const stateQuery = `
+SELECT NOT pg_is_in_recovery(),
+	(SELECT coalesce(max(token), 0) FROM pentad.patroni),
+	CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0',
+	EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'),
+	strpos(current_setting('primary_conninfo'), 'host=' || $1) > 0 AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND EXISTS (
+		SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval')`
+
+func (d *databases) state(ctx context.Context, at server) (s state, err error) {
+	err = d.query(ctx, at, stateQuery, []any{nowhere.Host}, &s.open, &s.position.Epoch, &s.position.Index, &s.streaming, &s.stands)
+	return s, err
+}
+
+// writeToken records an opening. After a promotion, both functions keep their last values: the fork, and the old primary's last commit.
+func (d *databases) writeToken(ctx context.Context, at server, token uint64) error {
+	const sql = `INSERT INTO pentad.patroni VALUES ($1, pg_last_wal_replay_lsn(), pg_last_xact_replay_timestamp(), clock_timestamp())
+		ON CONFLICT DO NOTHING RETURNING true`
+	if err := d.query(ctx, at, sql, []any{token}, new(bool)); !errors.Is(err, pgx.ErrNoRows) {
+		return err
+	}
+	return nil
+}

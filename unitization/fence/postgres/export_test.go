@@ -1,0 +1,12 @@
+//go:build e2e
+
+package postgres
+
+// Break makes the driver break the rule of stores with this number, in builds with the tag planted.
+func (d *Driver) Break(rule int) {
+	d.faults = faults{unarmed: rule == 2, plainNames: rule == 3, trustsTimelines: rule == 4, noCheckpoint: rule == 7, forgetsOpen: rule == 24,
+		acknowledgesEarly: rule == 5}
+}
+
+// StandbyName returns the name of a member under a token.
+func (d *Driver) StandbyName(member string, token uint64) string { return d.standbyName(member, token) }

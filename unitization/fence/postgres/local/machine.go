@@ -1,0 +1,91 @@
+package local
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+)
+
+// oldest is the oldest major version that the driver supports.
+const oldest = 15
+
+// Find returns the folder with the programs of the newest PostgreSQL on this machine. The error says what to install.
+func Find() (string, error) {
+	var folders []string
+	for version := 30; version >= oldest; version-- {
+		folders = append(folders, fmt.Sprintf("/usr/lib/postgresql/%d/bin", version))
+	}
+	if program, err := exec.LookPath("postgres"); err == nil {
+		if program, err = filepath.EvalSymlinks(program); err == nil {
+			folders = append(folders, filepath.Dir(program))
+		}
+	}
+	for _, folder := range folders {
+		if !slices.ContainsFunc([]string{"postgres", "initdb", "pg_rewind", "pg_basebackup", "pg_waldump"}, func(name string) bool {
+			_, err := exec.LookPath(filepath.Join(folder, name))
+			return err != nil
+		}) {
+			return folder, nil
+		}
+	}
+	return "", fmt.Errorf("no PostgreSQL %d or later is installed: install it, on Debian with apt-get install postgresql", oldest)
+}
+
+// Account is a user of the operating system.
+type Account struct {
+	Name     string
+	UID, GID int
+}
+
+// Owner returns the user that runs the servers. That is the current user, except for root: PostgreSQL refuses root, so it is postgres.
+func Owner() (Account, error) {
+	found, err := user.Current()
+	if os.Geteuid() == 0 {
+		found, err = user.Lookup("postgres")
+	} else if err == nil && found.Uid != strconv.Itoa(os.Geteuid()) { // user.Current remembers its first answer
+		found, err = user.LookupId(strconv.Itoa(os.Geteuid()))
+	}
+	if err != nil {
+		return Account{}, fmt.Errorf("find a user for PostgreSQL: %w: install the package postgresql, or run as another user than root", err)
+	}
+	uid, errUID := strconv.Atoi(found.Uid)
+	gid, errGID := strconv.Atoi(found.Gid)
+	return Account{found.Username, uid, gid}, errors.Join(errUID, errGID)
+}
+
+// BecomeOwner changes this process to the Owner, for good. It does nothing unless the process runs as root. A test that calls a driver
+// itself calls BecomeOwner in its TestMain, and runs with -count=1.
+func BecomeOwner() error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	owner, err := Owner()
+	if err != nil {
+		return err
+	}
+	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(owner.GID), syscall.Setuid(owner.UID), os.Chdir("/"))
+}
+
+// freeAddress returns a loopback address that is free now, and not in taken. Its port is below the range that the kernel gives to clients,
+// so no client gets it while the server restarts.
+func freeAddress(taken []string) (string, error) {
+	const first, count = 20000, 12000
+	for range 200 {
+		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(first+rand.IntN(count)))
+		if slices.Contains(taken, address) {
+			continue
+		}
+		if listener, err := net.Listen("tcp", address); err == nil {
+			return address, listener.Close()
+		}
+	}
+	return "", fmt.Errorf("found no free port from %d to %d on 127.0.0.1", first, first+count-1)
+}

@@ -1,0 +1,81 @@
+package postgres
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+
+	"pentad.dev/pentad/process"
+)
+
+// notes is what the driver must remember about its member. It lies outside the data folder, so no copy includes it.
+type notes struct {
+	// System is the system identifier of the database. It is 0 until the driver has seen one.
+	System uint64 `json:"system,string"`
+	// WasPrimary says that the data folder belonged to a primary when the driver first saw it.
+	WasPrimary bool `json:"wasPrimary"`
+	// Wrote says that the member may have been open, and has copied from no other member since.
+	Wrote bool `json:"wrote"`
+	// Opened is written before each promotion (rule 24 of stores).
+	Opened promotion `json:"opened,omitzero"`
+	// Damaged says that a rewind or a copy has begun to change the data folder, and has not ended. Only a new copy repairs that.
+	Damaged bool `json:"damaged,omitempty"`
+	// Rewound is the address of the source of a rewind, until the server first answers. Before that, it can't follow any other member.
+	Rewound string `json:"rewound,omitempty"`
+}
+
+// promotion names the token and the server of a promotion. Started tells two servers with the same process id apart.
+type promotion struct {
+	Token   uint64 `json:"token,string"`
+	PID     int    `json:"pid"`
+	Started int64  `json:"started"`
+}
+
+// notebook keeps the notes in a file.
+type notebook struct {
+	path string
+	mu   sync.Mutex
+	now  notes
+}
+
+func openNotebook(path string) (*notebook, error) {
+	n := &notebook{path: path}
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return n, nil
+	} else if err == nil {
+		err = json.Unmarshal(content, &n.now)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the driver's notes %s: %w: restore the file, or delete it and empty the data folder for a new copy", path, err)
+	}
+	return n, nil
+}
+
+func (n *notebook) read() notes {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.now
+}
+
+// change edits the notes, and returns when they are on disk. It writes nothing if they stay the same.
+func (n *notebook) change(edit func(*notes)) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	next := n.now
+	if edit(&next); next == n.now {
+		return nil
+	}
+	content, err := json.Marshal(next)
+	if err == nil {
+		err = process.ReplaceFile(n.path, append(content, '\n'), 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("write the driver's notes: %w", err)
+	}
+	n.now = next
+	return nil
+}

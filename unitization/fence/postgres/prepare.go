@@ -1,0 +1,155 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"pentad.dev/pentad/unitization/fence"
+)
+
+const (
+	// oldestVersion is the first major version with GRANT ALTER SYSTEM and pg_checkpoint.
+	oldestVersion = 15
+	// retryInterval is the server's wal_retrieve_retry_interval. With the default of 5 s, the commits of a synchronous store would wait that long
+	// for its standbys after each restart of the primary.
+	retryInterval = 200 * time.Millisecond
+)
+
+var errDamaged = errors.New("a rewind or a copy of the data folder has not ended")
+
+// Prepare implements fence.Database. The Launch has its signals even if there is an error.
+func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
+	err := d.prepare(ctx)
+	d.mu.Lock()
+	d.refusal = err
+	d.mu.Unlock()
+	return fence.Launch{Args: d.arguments(), Halt: syscall.SIGQUIT, Shutdown: syscall.SIGINT, WasPrimary: d.notes.read().WasPrimary}, err
+}
+
+// arguments returns the settings that the driver relies on. On the command line, they override all files.
+func (d *Driver) arguments() []string {
+	return []string{
+		"-c", "data_directory=" + string(d.data),
+		"-c", "hot_standby=on",
+		"-c", "recovery_target_timeline=latest",
+		"-c", "primary_slot_name=", // a new primary doesn't have the slot (rule 8 of stores)
+		"-c", fmt.Sprintf("wal_retrieve_retry_interval=%dms", retryInterval.Milliseconds()),
+	}
+}
+
+func (d *Driver) prepare(ctx context.Context) error {
+	found, err := d.checkFolder()
+	if err != nil {
+		return err
+	}
+	if err := d.checkCommand(ctx); err != nil {
+		return err
+	}
+	if err := d.data.removeStaleLock(); err != nil {
+		return err
+	}
+	if free, _, err := freeSpace(string(d.data)); err == nil && free < reserveSize {
+		d.data.releaseReserve()
+	}
+	if err := d.writePassfile(); err != nil {
+		return err
+	}
+	// A copy that has not been started yet has the control file of a primary, but it has one of these files too.
+	recovers := slices.ContainsFunc([]string{standbySignal, "recovery.signal", backupLabel}, d.data.has)
+	wrote := !found.standby() && (!recovers || d.notes.read().Wrote)
+	// The notes come first: after arming, the folder no longer shows that it belonged to a primary.
+	err = d.notes.change(func(n *notes) {
+		if n.System == 0 {
+			n.System, n.WasPrimary = found.system, wrote
+		}
+		n.Wrote = n.Wrote || wrote
+	})
+	if err == nil && wrote { // a primary may have an old primary_conninfo, and must not copy from there
+		err = d.data.set(primaryConninfo, "")
+	}
+	if err != nil {
+		return err
+	}
+	return d.data.arm()
+}
+
+// needsCopy returns the reason why only a copy can make the data folder usable, or nil.
+func (d *Driver) needsCopy() error {
+	const remedy = "the member copies the primary when it gets the order to follow"
+	switch {
+	case d.notes.read().Damaged:
+		return fmt.Errorf("dataDir %s: %w: %s", d.data, errDamaged, remedy)
+	case d.data.empty():
+		return fmt.Errorf("dataDir %s: %w: %s; if it is the primary itself, correct dataDir or mount its disk", d.data, fence.ErrNoData, remedy)
+	}
+	return nil
+}
+
+// checkFolder checks that the data folder has this member's database. It only reads.
+func (d *Driver) checkFolder() (control, error) {
+	if err := d.needsCopy(); err != nil {
+		return control{}, err
+	}
+	version, errVersion := d.data.version()
+	found, errControl := d.data.control()
+	if errVersion != nil || errControl != nil {
+		return found, fmt.Errorf("dataDir: %s is no data folder that this user can read (%v): name the folder that SHOW data_directory prints, "+
+			"and run the keeper as its owner", d.data, cmp.Or(errVersion, errControl))
+	}
+	if major, err := strconv.Atoi(version); err != nil || major < oldestVersion {
+		return found, fmt.Errorf("dataDir: %s has data of PostgreSQL %.10q: upgrade it to version %d or later", d.data, version, oldestVersion)
+	}
+	if known := d.notes.read().System; known != 0 && known != found.system {
+		return found, fmt.Errorf("dataDir: %s has the database with the system identifier %d, but this member had %d: correct dataDir, "+
+			"or stop the keeper and delete %s if you have replaced the database on purpose", d.data, found.system, known, d.notes.path)
+	}
+	return found, nil
+}
+
+// checkCommand checks that the operator's command starts the right version in the right folder.
+func (d *Driver) checkCommand(ctx context.Context) error {
+	version, err := d.data.version()
+	d.mu.Lock()
+	verified := d.verified
+	d.mu.Unlock()
+	if err != nil || verified == version {
+		return err
+	}
+	text, err := d.configured(ctx, "server_version_num")
+	if err != nil {
+		return err
+	}
+	if number, _ := strconv.Atoi(text); strconv.Itoa(number/10000) != version {
+		return fmt.Errorf("the server's command starts PostgreSQL %d, but %s has data of version %s: name the program of that version", number/10000, d.data, version)
+	}
+	folder, err := d.configured(ctx, "data_directory")
+	if err != nil {
+		return err
+	}
+	if !sameFile(folder, string(d.data)) {
+		return fmt.Errorf("dataDir: is %s, but the server's command uses %s: make them the same", d.data, folder)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.verified = version
+	return nil
+}
+
+// configured returns the value that a parameter would have under the operator's command. It starts no server.
+func (d *Driver) configured(ctx context.Context, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, d.site.Command[0], slices.Concat(d.site.Command[1:], []string{"-C", name})...)
+	var value string
+	if err := run(cmd, nil, func(line string) { value = line }, nil); err != nil {
+		return "", fmt.Errorf("the server's command must be the program postgres with a working configuration: %w", err)
+	}
+	return value, nil
+}

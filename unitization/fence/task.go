@@ -1,0 +1,45 @@
+package fence
+
+import "slices"
+
+// Member is one copy of a store, as the other members and applications reach it.
+type Member struct {
+	// Name is the member's center.
+	Name string `json:"name"`
+	// Address is host:port of its database.
+	Address string `json:"address"`
+}
+
+// Task is everything that the keeper of one member needs to carry out an order. A server makes it from committed intent, and signs it. So
+// an agent can delay a Task, but can't invent or change one.
+type Task struct {
+	// Order is the order in force. A store that no switchover has moved yet has the order Open for its primary, with the token 0.
+	Order Order `json:"order"`
+	// Self is the name of the member that the Task is for.
+	Self string `json:"self"`
+	// Driver is the name of the driver in the Store, such as "postgres".
+	Driver string `json:"driver"`
+	// Members are all members, sorted by name.
+	Members []Member `json:"members"`
+	// Acknowledgements is the number of other members that must have a write before it is acknowledged. It is 0 if the store is asynchronous.
+	Acknowledgements int `json:"acknowledgements"`
+	// HoldsPermit says that the member may be open only while it has a permit.
+	HoldsPermit bool `json:"holdsPermit"`
+}
+
+// Action returns what the member must do.
+func (t Task) Action() Action { return t.Order.At(t.Self) }
+
+// Others returns all members except the one that the Task is for.
+func (t Task) Others() []Member {
+	return slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool { return m.Name == t.Self })
+}
+
+// Target returns the member that the order names. For Follow, that is the primary. A Fence names none.
+func (t Task) Target() (Member, bool) {
+	i := slices.IndexFunc(t.Members, func(m Member) bool { return m.Name == t.Order.Member })
+	if i < 0 {
+		return Member{}, false
+	}
+	return t.Members[i], true
+}

@@ -1,0 +1,25 @@
+//go:build !linux
+
+package fuse
+
+import (
+	"runtime"
+	"syscall"
+	"time"
+
+	"pentad.dev/pentad/process"
+)
+
+// supported makes New fail, so no Fuse calls the other functions of this file.
+func supported() error {
+	return process.Usagef("a keeper can run a database server only on Linux, and this is %s", runtime.GOOS)
+}
+
+type timer struct{}
+
+func newTimer() (timer, error)                             { return timer{}, supported() }
+func (timer) set(time.Duration) error                      { return supported() }
+func bootTime() time.Duration                              { return 0 }
+func fuseAttributes(bool) *syscall.SysProcAttr             { return nil }
+func serverAttributes(syscall.Signal) *syscall.SysProcAttr { return nil }
+func hasCapabilities(string) bool                          { return false }

@@ -1,0 +1,106 @@
+package fuse
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file reads /proc, as proc(5) describes it. A process may end at any time, so a file that can't be read counts as empty.
+
+// resolve returns a path as /proc shows it.
+func resolve(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return path
+}
+
+// holders returns the visible processes that hold the lock of a file.
+func holders(path string) (pids []int) {
+	target := resolve(path)
+	for _, name := range names("/proc") {
+		if pid, err := strconv.Atoi(name); err == nil && holds(pid, target) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// holds reports whether a process holds the lock of the file at a resolved path. A process that has only opened the file doesn't.
+func holds(pid int, target string) bool {
+	for fd, link := range descriptors(pid) {
+		if link != target {
+			continue
+		}
+		if info, _ := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%s", pid, fd)); bytes.Contains(info, []byte("FLOCK")) {
+			return true
+		}
+	}
+	return false
+}
+
+// descriptors returns what each file descriptor of a process refers to.
+func descriptors(pid int) map[string]string {
+	folder := fmt.Sprintf("/proc/%d/fd/", pid)
+	links := map[string]string{}
+	for _, fd := range names(folder) {
+		links[fd], _ = os.Readlink(folder + fd)
+	}
+	return links
+}
+
+func names(folder string) []string {
+	dir, err := os.Open(folder)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(0)
+	return names
+}
+
+// listens reports whether a process has a TCP or Unix socket that accepts connections.
+func listens(pid int) bool {
+	var inodes []string
+	for _, link := range descriptors(pid) {
+		if inode, ok := strings.CutPrefix(link, "socket:["); ok {
+			inodes = append(inodes, strings.TrimSuffix(inode, "]"))
+		}
+	}
+	if len(inodes) == 0 {
+		return false
+	}
+	// In each table, the fourth column shows a listening socket: by the state TCP_LISTEN, or by the flag __SO_ACCEPTCON.
+	for _, table := range []struct {
+		name, listening string
+		inodeColumn     int
+	}{{"unix", "00010000", 6}, {"tcp", "0A", 9}, {"tcp6", "0A", 9}} {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", pid, table.name))
+		for line := range strings.Lines(string(text)) {
+			columns := strings.Fields(line)
+			if len(columns) > table.inodeColumn && columns[3] == table.listening && slices.Contains(inodes, columns[table.inodeColumn]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// status returns the fields of /proc/PID/status. Runs of white space in a value become one space.
+func status(pid int) map[string]string {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	fields := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		name, value, _ := strings.Cut(line, ":")
+		fields[name] = strings.Join(strings.Fields(value), " ")
+	}
+	return fields
+}

@@ -1,0 +1,243 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/keeper/fuse"
+	"pentad.dev/pentad/unitization/keeper/link"
+	"pentad.dev/pentad/unitization/permit"
+	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/unitization/permit/stream"
+)
+
+// The names in the keeper's data folder.
+const (
+	tokenName    = "token"
+	journalName  = "journal.json"
+	driverName   = "driver"
+	resolvedName = "resolved"
+)
+
+// Keeper is one keeper process. Its program must call fuse.Main first in main.
+type Keeper struct {
+	config    Config
+	log       *slog.Logger
+	identity  *identity.Source
+	dir       *process.DataDir
+	listeners process.Listeners
+	metrics   process.Metrics
+	// fuse is nil if something else manages the server, and permits if the configuration has no agent.permits.
+	fuse    *fuse.Fuse
+	permits *stream.Client
+	member  *member
+	link    *link.Server
+}
+
+// New opens the data folder and the listeners, and Run closes them. command starts the database's server. It must be empty for a driver whose
+// server something else manages. If New fails, it leaves nothing open.
+func New(config Config, command []string, log *slog.Logger) (_ *Keeper, err error) {
+	if err := config.Validate(); err != nil {
+		return nil, &process.UsageError{Err: err}
+	}
+	chosen, err := config.chosen()
+	if err != nil {
+		return nil, err
+	}
+	if err := chosen.checkCommand(command); err != nil {
+		return nil, err
+	}
+	k := &Keeper{config: config, log: log.With("store", config.Store, "center", config.Center), metrics: process.NewMetrics()}
+	defer func() {
+		if err != nil {
+			k.close()
+		}
+	}()
+	if k.identity, err = identity.Load(config.Certificates); err != nil {
+		return nil, process.Usagef("certificates: %w", err)
+	}
+	if id, want := k.identity.ID(), link.Name(config.Store, config.Center); id.Role != identity.RoleWorkload || id.Name != want {
+		return nil, process.Usagef("certificates.cert: %s is for %s: it must be for workload/%s", config.Certificates.Cert, id.RoleName(), want)
+	}
+	if k.dir, err = process.OpenDataDir(config.DataDir, "keeper "+config.Store+"."+config.Center); err != nil {
+		return nil, err
+	}
+	if err := k.listen(); err != nil {
+		return nil, err
+	}
+	if err := k.assemble(chosen, command); err != nil {
+		return nil, err
+	}
+	k.metrics.MustRegister(append(k.member.collectors(), k.identity.Gauge())...)
+	k.link, err = link.NewServer(link.ServerConfig{
+		Store: config.Store, Member: config.Center, Agent: config.Agent.Cluster, Identity: k.identity, Keeper: k.member, Log: k.log,
+	})
+	return k, err
+}
+
+func (k *Keeper) listen() (err error) {
+	addresses := map[string]string{"grpc": k.config.Listen.GRPC}
+	if k.config.Listen.Admin != "" {
+		addresses["admin"] = k.config.Listen.Admin
+	}
+	if k.listeners, err = process.Listen(addresses); err != nil {
+		return err
+	}
+	// The database's server must not think that the passed listeners are its own.
+	return errors.Join(os.Unsetenv("LISTEN_FDS"), os.Unsetenv("LISTEN_FDNAMES"), os.Unsetenv("LISTEN_PID"))
+}
+
+// assemble creates the fuse, the holder of the permit, the driver and the member.
+func (k *Keeper) assemble(chosen driver, command []string) (err error) {
+	config := k.config
+	path := func(name string) string { return filepath.Join(config.DataDir, name) }
+	p := parts{
+		core:    core{store: config.Store, self: config.Center, driver: chosen.name, elects: chosen.elects},
+		journal: openJournal(path(journalName), k.log), resolved: path(resolvedName), agent: "agent/" + config.Agent.Cluster,
+		permits: &permits{store: config.Store, self: config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)},
+		log:     k.log, metrics: newMetrics(),
+		build: func(site fence.Site) (fence.Database, error) {
+			site.Folder = path(driverName)
+			if err := os.MkdirAll(site.Folder, 0o700); err != nil {
+				return nil, err
+			}
+			db, err := chosen.build(site)
+			if err != nil {
+				return nil, process.Usagef("%s: %w", chosen.name, err)
+			}
+			return db, nil
+		},
+	}
+	if chosen.dataDir != nil {
+		if k.fuse, err = fuse.New(fuse.Config{Folder: config.DataDir, DataDir: chosen.dataDir(), Halt: chosen.halt}); err != nil {
+			return err
+		}
+		p.fuse, p.permits.timer, p.command = k.fuse, k.fuse, command
+	}
+	if p.core.mark, p.lock, err = openMark(path(tokenName)); err != nil {
+		return &process.UsageError{Err: err}
+	}
+	if k.fuse != nil && len(config.Agent.Permits) > 0 {
+		if k.permits, err = k.dialAgent(p.permits); err != nil {
+			return err
+		}
+		p.permits.client = k.permits
+	}
+	k.member, err = newMember(p)
+	return err
+}
+
+func (k *Keeper) dialAgent(holder permit.Holder) (*stream.Client, error) {
+	var peers []stream.Peer
+	for _, address := range k.config.Agent.Permits {
+		peers = append(peers, stream.Peer{Name: address, Address: address, TLS: k.identity.Client(identity.RoleAgent)})
+	}
+	return stream.NewClient(stream.ClientConfig{
+		Peers: peers, Holder: holder, Log: k.log, Metrics: k.metrics,
+		Open: &permitpb.Open{
+			Holder: permitpb.Holder_HOLDER_STORE, Name: k.config.Store + "." + k.config.Center, Center: k.config.Center, Stores: []string{k.config.Store},
+		},
+	})
+}
+
+// Run runs the keeper until ctx ends. It returns when the database's server and everything else has stopped.
+func (k *Keeper) Run(ctx context.Context) error {
+	defer k.close()
+	k.log.Info("keeper started", "id", k.identity.ID().String(), "address", k.listeners["grpc"].Addr().String())
+	// Permits go on while the server stops, or the fuse would cut its clean shutdown short.
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		defer stop()
+		return k.member.run(ctx)
+	})
+	group.Go(func() error { return k.identity.Run(serving, k.log) })
+	group.Go(func() error { return k.link.Serve(serving, k.listeners["grpc"]) })
+	if k.permits != nil {
+		group.Go(func() error { return k.permits.Run(serving) })
+	}
+	if listener := k.listeners["admin"]; listener != nil {
+		admin := process.Admin{
+			Listener: listener, Metrics: k.metrics, Ready: k.member.ready, Status: k.status, Log: k.log,
+			Pages: map[string]http.HandlerFunc{"/primary": k.servePrimary},
+		}
+		group.Go(func() error { return admin.Run(serving) })
+	}
+	return group.Wait()
+}
+
+// servePrimary answers every method, because HAProxy checks with OPTIONS by default.
+func (k *Keeper) servePrimary(w http.ResponseWriter, _ *http.Request) {
+	if role, _ := k.member.Role(); !role.Open {
+		http.Error(w, "closed", http.StatusServiceUnavailable)
+		return
+	}
+	_, _ = fmt.Fprintln(w, "open")
+}
+
+// Status is the content of the keeper's status page.
+type Status struct {
+	Version string `json:"version"`
+	// Identity is the keeper's identity, and Expires when its certificate ends.
+	Identity string    `json:"identity"`
+	Expires  time.Time `json:"expires"`
+	// Open says that the member accepts writes. Token is the highest token that it has stored.
+	Open  bool   `json:"open"`
+	Token uint64 `json:"token,string"`
+	// Task is the Task in force, and Obeyed says that the member has carried it out. Until then, Doing and Error may say why not.
+	Task   *fence.Task `json:"task,omitempty"`
+	Obeyed bool        `json:"obeyed"`
+	Doing  string      `json:"doing,omitempty"`
+	Error  string      `json:"error,omitempty"`
+	// PID is the id of the server's process, if the keeper runs one now.
+	PID int `json:"pid,omitempty"`
+	// Fuse is the time that the server has left unless a permit arrives. It is missing while the fuse is not set.
+	Fuse     string               `json:"fuse,omitempty"`
+	Permit   *stream.ClientStatus `json:"permit,omitempty"`
+	Findings fence.Findings       `json:"findings,omitzero"`
+}
+
+func (k *Keeper) status() any {
+	m := k.member
+	s := Status{Version: process.Version(), Identity: k.identity.ID().String(), Expires: k.identity.Expires()}
+	s.Findings, _ = m.Findings(context.Background()) // it fails only before the first check
+	if k.fuse != nil {
+		s.PID = k.fuse.PID()
+	}
+	if left, armed := m.permits.left(); armed {
+		s.Fuse = left.Round(time.Millisecond).String()
+	}
+	if k.permits != nil {
+		held := k.permits.Status()
+		s.Permit = &held
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.Open, s.Token, s.Task, s.Obeyed, s.Doing = m.role.Open, m.role.Token, m.core.task, m.core.holds, m.doing()
+	if m.failure != nil {
+		s.Error = m.failure.Error()
+	}
+	return s
+}
+
+func (k *Keeper) close() {
+	k.listeners.Close()
+	if k.fuse != nil {
+		k.fuse.Close()
+	}
+	if k.dir != nil {
+		k.dir.Close()
+	}
+}

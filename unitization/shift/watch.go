@@ -1,0 +1,211 @@
+package shift
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+const (
+	// shortWindow is the window that finds sudden errors. In a long one, the good calls before them would hide them for a while.
+	shortWindow = 10 * time.Second
+	// longestRecent limits how long a high demand is remembered, and so how long drops outlast their cause.
+	longestRecent = 30 * time.Second
+	// shortestRecent is at least as long as the noise of a few reports.
+	shortestRecent = 5 * time.Second
+)
+
+// Sample is what a server knows at one time, without any history.
+type Sample struct {
+	Now time.Time
+	// Services has the services of the spec, and those that they call. Watch fills in Highest and Warm, and owns the values afterwards.
+	Services map[string]*Service
+	// WarmUp has the time that the instances of each service need to warm up.
+	WarmUp map[string]time.Duration
+	// Calls has running totals, by service and center.
+	Calls map[string]map[string]Calls
+	// Results has the latest result of each query in each cluster.
+	Results []Result
+	// InForce reports whether all relays have received the intent up to the given revision.
+	InForce func(revision uint64) bool
+	// Revision is the server's present revision. It includes the shift's last change.
+	Revision uint64
+	Others
+}
+
+// Result is the result of a query in one cluster.
+type Result struct {
+	Cluster, Center string
+	// Check is the index in spec.checks.
+	Check int
+	// Round changes with each new result.
+	Round uint64
+	Value float64
+	// Error is why there is no value.
+	Error string
+}
+
+// QueryInterval returns how often agents run the queries of a shift.
+func QueryInterval(spec *v1alpha1.TrafficShiftSpec) time.Duration {
+	return min(max(spec.Ramp.HoldFor()/(badRounds+1), time.Second), 15*time.Second)
+}
+
+// Watch remembers the recent past of one shift. Every server has its own, so a new leader need not begin from nothing. The zero value is
+// ready for use.
+type Watch struct {
+	// step identifies the present step. It was first seen at revision and at since, and all relays have had it from inForce on.
+	step           stepKey
+	revision       uint64
+	since, inForce time.Time
+	services       map[string]*history
+	queries        map[queryKey]*queryHistory
+	broken         breakage
+}
+
+type stepKey struct {
+	phase  v1alpha1.ShiftPhase
+	step   int32
+	shards v1alpha1.ShiftedShards
+}
+
+type queryKey struct {
+	cluster string
+	check   int
+}
+
+// Observe adds a sample, and returns what follows from it and from the earlier ones. Times must not go back.
+func (w *Watch) Observe(o *v1alpha1.TrafficShift, sample Sample) Seen {
+	now, key := sample.Now, stepKey{o.Status.Phase, o.Status.Step, o.Status.Shards}
+	resumed := key.phase != w.step.phase && !w.step.phase.Running() || w.step.phase == v1alpha1.ShiftRolledBack
+	if key != w.step {
+		w.step, w.revision, w.since, w.inForce = key, sample.Revision, now, time.Time{}
+	}
+	if w.inForce.IsZero() && sample.InForce(w.revision) {
+		w.inForce = now
+	}
+	seen := Seen{Now: now, Services: sample.Services, Age: now.Sub(w.since), InForce: !w.inForce.IsZero(), Others: sample.Others}
+	if seen.InForce {
+		seen.Watched = now.Sub(w.inForce)
+	}
+	hold, kept := o.Spec.Ramp.HoldFor(), map[string]*history{}
+	for name, s := range sample.Services {
+		h := w.services[name]
+		if h == nil {
+			h = &history{ready: map[string]readiness{}}
+		}
+		h.noteInstances(s, now, sample.WarmUp[name], !o.Status.Phase.Running())
+		h.noteDemand(s, now, min(max(hold, shortestRecent), longestRecent))
+		h.noteCalls(sample.Calls[name], now, hold, seen.Watched == 0, resumed)
+		kept[name] = h
+	}
+	w.services = kept
+	w.noteResults(o, sample)
+	seen.Checks = w.judge(o, seen, sample.Calls)
+	return seen
+}
+
+// judge returns the verdicts of all checks.
+func (w *Watch) judge(o *v1alpha1.TrafficShift, seen Seen, calls map[string]map[string]Calls) (all []Verdict) {
+	r, gained := newRun(o, seen), map[string][]string{}
+	for _, spec := range o.Spec.Services {
+		gained[spec.Name] = r.gained(spec.Name)
+	}
+	anywhere := slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(gained))...))))
+	for i, check := range o.Spec.Checks {
+		if check.MaxErrorPercent == nil {
+			all = append(all, judgeQuery(check, w.readings(o, i, seen.Now), anywhere, w.broken))
+			continue
+		}
+		verdict, first := Verdict{Good, "no center has gained load"}, true
+		for _, spec := range o.Spec.Services {
+			for _, center := range gained[spec.Name] {
+				of := w.services[spec.Name].judge(calls[spec.Name], center, gained[spec.Name], check.MaxErrorPercent.Float(), w.broken)
+				of.Why = fmt.Sprintf("%s in %s: %s", spec.Name, center, of.Why)
+				if first {
+					verdict, first = of, false
+				}
+				verdict = worse(verdict, of)
+			}
+		}
+		all = append(all, verdict)
+	}
+	return all
+}
+
+// gained returns the centers that the shift has given more load, sorted. It leaves out those without ready instances: their calls fail over.
+func (r *run) gained(name string) (centers []string) {
+	s, shifted := r.seen.Services[name], r.shifted(name)
+	now := amountsOf(shifted.Shares)
+	if s.Owners != nil && (shifted.Shares != nil || r.state.Shards.Moved != "") {
+		now = s.arrival(tableOf(shifted.Table))
+	}
+	for center, gain := range now.above(amountsOf(shifted.Before)).sorted() {
+		if gain > noShare && s.Centers[center].Ready > 0 {
+			centers = append(centers, center)
+		}
+	}
+	return centers
+}
+
+// queryHistory is the recent past of one query in one cluster.
+type queryHistory struct {
+	Result
+	// arrived is when the round last changed. It is zero for the first result, whose age is unknown.
+	arrived time.Time
+	// unsteady is the last time at which the result was outside the limits or missing.
+	unsteady      time.Time
+	outsideRounds int
+}
+
+func (w *Watch) noteResults(o *v1alpha1.TrafficShift, sample Sample) {
+	kept := map[queryKey]*queryHistory{}
+	for _, result := range sample.Results {
+		if result.Check >= len(o.Spec.Checks) {
+			continue
+		}
+		key := queryKey{result.Cluster, result.Check}
+		h := w.queries[key]
+		if h == nil {
+			h = &queryHistory{Result: result}
+		}
+		if kept[key] = h; result.Round == h.Round {
+			continue
+		}
+		h.Result, h.arrived = result, sample.Now
+		switch {
+		case result.Error != "":
+			h.unsteady, h.outsideRounds = sample.Now, 0
+		case outside(o.Spec.Checks[result.Check], result.Value) > 0:
+			h.unsteady = sample.Now
+			h.outsideRounds++
+		default:
+			h.outsideRounds = 0
+		}
+	}
+	w.queries = kept
+}
+
+// readings returns the reading of each center. Of several clusters, the worst one with a value counts.
+func (w *Watch) readings(o *v1alpha1.TrafficShift, check int, now time.Time) map[string]reading {
+	all := map[string]reading{}
+	for _, key := range slices.SortedFunc(maps.Keys(w.queries), func(a, b queryKey) int { return cmp.Compare(a.cluster, b.cluster) }) {
+		if key.check != check {
+			continue
+		}
+		h := w.queries[key]
+		// A center that has just gained its first calls had no value until the query's own window had some. So half a hold is enough.
+		r := reading{problem: h.Error, value: h.Value, outsideRounds: h.outsideRounds, steady: now.Sub(h.unsteady) >= o.Spec.Ramp.HoldFor()/2}
+		if now.Sub(h.arrived) > (badRounds+1)*QueryInterval(&o.Spec) {
+			r.problem = fmt.Sprintf("cluster %s has reported no new result", h.Cluster)
+		}
+		other, ok := all[h.Center]
+		if !ok || r.problem == "" && (other.problem != "" || r.outsideRounds > other.outsideRounds || !r.steady && other.steady) {
+			all[h.Center] = r
+		}
+	}
+	return all
+}

@@ -1,0 +1,144 @@
+package relay
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/xds-relay/lrs"
+	"pentad.dev/pentad/xds-relay/render"
+	"pentad.dev/pentad/xds-relay/serve"
+)
+
+const (
+	// connectWithin is how long data planes need to find a relay that has started.
+	connectWithin = 2 * time.Second
+	// behindPercent is the share of data planes that may lack a revision that counts as in force. One that hangs must not stop a ramp.
+	behindPercent = 10
+)
+
+// loads takes the load reports of data planes, and publishes their sums to the servers.
+type loads struct {
+	server    *lrs.Server
+	writer    *load.Writer
+	publisher *feed.Publisher
+	pipeline  *pipeline
+	xds       *serve.Server
+	log       *slog.Logger
+
+	// Only write uses the fields below.
+	status load.Status
+	// serving is the time of the first status.
+	serving time.Time
+	// awaited is a rendered revision that data planes may still lack. The streams had its changes at flushed.
+	awaited uint64
+	flushed time.Time
+}
+
+func (c *Config) loadInterval() time.Duration {
+	if c.LoadInterval == nil {
+		return lrs.DefaultInterval
+	}
+	return c.LoadInterval.Duration
+}
+
+func (r *Relay) openLoads(metrics process.Metrics) error {
+	set, err := feed.OpenSet("", feed.Options{Log: r.log})
+	if err != nil {
+		return err
+	}
+	l := &loads{pipeline: r.pipeline, xds: r.xds, log: r.log, status: load.Status{Center: r.config.Center}}
+	l.writer = load.NewWriter(set.Log(load.FeedID(r.identity.ID().Name, rand.Uint32())), r.config.loadInterval())
+	if l.server, err = lrs.New(lrs.Config{
+		Interval: r.config.loadInterval(), Resolve: l.resolve, Add: l.writer.Add, Metrics: metrics,
+		Identity: func(ctx context.Context) (string, error) {
+			caller, err := identity.Caller(ctx)
+			return caller.String(), err
+		},
+	}); err != nil {
+		return err
+	}
+	servers := r.servers(process.Spread)
+	for i := range servers {
+		servers[i].Service = load.Service
+	}
+	l.publisher, err = feed.NewPublisher(feed.PublisherConfig{
+		Set: set, One: servers, Heartbeat: load.Heartbeat, Dialer: r.cut.Dialer(), Log: r.log.With("feed", "load"),
+		OnAhead: func(feed.ID, feed.Position) {}, // the next Write begins a new incarnation
+	})
+	r.loads = l
+	return err
+}
+
+// resolve implements lrs.Resolver. It accepts only names in the catalog, so a data plane can't fill the relay's memory.
+func (l *loads) resolve(cluster, center string) (service string, to load.Target, ok bool) {
+	if !l.pipeline.reports.Load() {
+		return "", to, false
+	}
+	l.pipeline.catalog.Read(func(c *catalog.Catalog) {
+		var called render.Called
+		if called, ok = render.CalledBy(cluster, c); !ok {
+			return
+		}
+		service, to = called.Service.Name, load.Target{Center: strings.Clone(center), Unit: called.Unit}
+		if center == "" {
+			to.Importance = called.Importance
+		} else {
+			_, ok = c.Region(center)
+		}
+	})
+	return service, to, ok
+}
+
+// run publishes the relay's load feed until ctx ends. It begins when the relay serves, and the estate's level allows it.
+func (l *loads) run(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for {
+		if l.pipeline.reports.Load() && l.pipeline.catalog.Ready() == nil {
+			if l.serving.IsZero() {
+				l.serving = time.Now()
+				group.Go(func() error { return l.publisher.Run(ctx) })
+			}
+			l.write()
+		}
+		next := l.writer.Next()
+		if l.serving.IsZero() { // data planes must not report for long to a relay that the servers don't know
+			next = min(next, time.Second)
+		}
+		select {
+		case <-ctx.Done():
+			return group.Wait()
+		case <-time.After(next):
+		}
+	}
+}
+
+func (l *loads) write() {
+	if l.awaited == l.status.Revision {
+		l.awaited = l.pipeline.rendered()
+		l.flushed = l.xds.Flush()
+	}
+	census := l.xds.Census(l.flushed)
+	if 100*census.Behind <= behindPercent*len(census.DataPlanes) {
+		l.status.Revision = l.awaited
+	}
+	l.status.DataPlanes, l.status.Reporting = 0, l.server.Reporting()
+	for _, view := range census.DataPlanes {
+		if !strings.HasPrefix(view, render.ClassNetworkGateway.String()) { // its callers report its calls
+			l.status.DataPlanes++
+		}
+	}
+	l.status.Starting = time.Since(l.serving) < connectWithin
+	if err := l.writer.Write(l.status); err != nil {
+		l.log.Error("can't write the load feed, so the servers keep older figures", "error", err)
+	}
+}

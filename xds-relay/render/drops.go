@@ -1,0 +1,87 @@
+package render
+
+import (
+	"fmt"
+	"strconv"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/model/modelpb"
+)
+
+// A port of a steered service has a cluster for each importance that drops all its calls. Routes give these clusters a weight
+// (importance.go). Data planes don't repeat a call that a cluster has dropped, and count it apart from errors (rule 27).
+
+// reasonDropped is the value of x-pentad-reason in an Envoy's answer to a dropped call.
+const reasonDropped = "DROPPED"
+
+// shedName returns the name of the cluster that drops the calls of one importance to a port, such as orders:grpc|shed=4.
+func shedName(port string, importance int32) string {
+	return port + "|shed=" + strconv.Itoa(int(importance))
+}
+
+// droppable returns the importances for which a service has clusters that drop calls: all while a shift steers it.
+func (v View) droppable(s *catalog.Service) (all []int32) {
+	if !v.follows(s) {
+		return nil
+	}
+	for importance := int32(v1alpha1.MostImportant); importance <= v1alpha1.LeastImportant; importance++ {
+		all = append(all, importance)
+	}
+	return all
+}
+
+// shedClusters renders the clusters that drop calls. Of the policy, they need only TLS.
+func (v View) shedClusters(s *catalog.Service, p *modelpb.Port, b *builder) {
+	for _, importance := range v.droppable(s) {
+		plain := &catalog.Service{Name: s.Name}
+		if s.Policy.MutualTLS() {
+			plain.Policy = &v1alpha1.ServicePolicySpec{Access: s.Policy.Access}
+		}
+		b.add(v.cluster(shedName(portName(s.Name, p), importance), plain, p, "", poolState{}))
+	}
+}
+
+// shedAssignments renders the endpoints of these clusters, with the order to drop all calls.
+func (v View) shedAssignments(s *catalog.Service, p *modelpb.Port, b *builder) {
+	if !v.follows(s) {
+		return
+	}
+	endpoints := v.shedEndpoints(s, p)
+	for _, importance := range v.droppable(s) {
+		name := shedName(portName(s.Name, p), importance)
+		b.add(encode(TypeEndpoint, name, &endpointv3.ClusterLoadAssignment{
+			ClusterName: name, Endpoints: endpoints,
+			Policy: &endpointv3.ClusterLoadAssignment_Policy{DropOverloads: []*endpointv3.ClusterLoadAssignment_Policy_DropOverload{
+				{Category: fmt.Sprint("importance-", importance), DropPercentage: percent(100)},
+			}},
+		}))
+	}
+}
+
+// shedEndpoints returns one endpoint of each priority for gRPC clients, because grpc-go drops calls only while it has a connection. It
+// sends no call there. Envoy needs no endpoint.
+func (v View) shedEndpoints(s *catalog.Service, p *modelpb.Port) (all []*endpointv3.LocalityLbEndpoints) {
+	if v.Class != ClassGRPC {
+		return nil
+	}
+	arranged, state := v.from().Arrange(v.from().Tiers(s, p.GetName()))
+	for priority, shares := range arranged {
+		first := v.localities(shares[0], uint32(priority), state, destination{s.Name, p, ""})[0]
+		first.LbEndpoints, first.LoadBalancingWeight.Value = first.LbEndpoints[:1], 1
+		all = append(all, first)
+	}
+	return all
+}
+
+// droppedHeaders returns the headers that an Envoy adds to its answer to a dropped call. They stop the retries of gRPC libraries (gRFC A6)
+// and of other Envoys. Envoy adds no empty value, so other answers stay as they are.
+func droppedHeaders() (all []*corev3.HeaderValueOption) {
+	for _, h := range [][2]string{{"grpc-retry-pushback-ms", "-1"}, {"x-envoy-ratelimited", "true"}, {"x-pentad-reason", reasonDropped}} {
+		all = append(all, addHeader(h[0], "%CEL(response.code_details.contains('drop_overload') ? '"+h[1]+"' : '')%", overwrite).GetAppend())
+	}
+	return all
+}

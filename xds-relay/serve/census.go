@@ -1,0 +1,65 @@
+package serve
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// DataPlane names a client. It may have several streams: gRPC clients have one for each target.
+type DataPlane struct{ Identity, Node string }
+
+// Census describes the clients that use clusters of this relay.
+type Census struct {
+	// DataPlanes has the name of each client's view.
+	DataPlanes map[DataPlane]string
+	// Behind counts the clients that still lack a change from before the given time, or haven't answered it.
+	Behind int
+}
+
+// Flush passes all commits to the streams, and returns the time afterwards.
+func (s *Server) Flush() time.Time {
+	s.views.mu.Lock()
+	all := append(slices.Collect(maps.Values(s.views.chosen)), s.views.usual)
+	s.views.mu.Unlock()
+	for _, v := range all {
+		v.pump()
+	}
+	return time.Now()
+}
+
+// Census looks at every stream. flushed is a result of Flush.
+func (s *Server) Census(flushed time.Time) Census {
+	s.mu.Lock()
+	streams := slices.Collect(maps.Keys(s.streams))
+	s.mu.Unlock()
+	all, behind := map[DataPlane]string{}, map[DataPlane]bool{}
+	for _, st := range streams {
+		st.mu.Lock()
+		if st.core != nil {
+			if uses, lacks := st.core.census(flushed); uses {
+				client := DataPlane{st.identity, st.node}
+				if all[client] = st.view; lacks {
+					behind[client] = true
+				}
+			}
+		}
+		st.mu.Unlock()
+	}
+	return Census{all, len(behind)}
+}
+
+// census reports whether the client requests clusters, and whether it lacks a change from before a time.
+func (s *core) census(before time.Time) (uses, lacks bool) {
+	if sub := s.types[ClusterType]; sub == nil || sub.set == nil && !sub.wildcard {
+		return false, false
+	}
+	s.table.mu.RLock()
+	defer s.table.mu.RUnlock()
+	lacks = slices.ContainsFunc(s.inbox.marks, func(m mark) bool { return !m.since.After(before) })
+	for _, sub := range s.order {
+		unsent := (sub.full || len(sub.due) > 0) && !sub.since.IsZero() && !sub.since.After(before)
+		lacks = lacks || unsent || len(sub.flight) > 0 && !sub.flight[0].at.After(before)
+	}
+	return true, lacks
+}
