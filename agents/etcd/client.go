@@ -180,7 +180,8 @@ func (c *client) explain(s *server, err error) error {
 	switch code := status.Code(err); {
 	case err == nil:
 		return nil
-	case code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled:
+	case code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled,
+		status.Convert(err).Message() == context.DeadlineExceeded.Error(): // etcd 3.4 reports its own timeout with the code Unknown
 		return fmt.Errorf("etcd at %s: %w: %s", s.address, source.ErrLost, status.Convert(err).Message())
 	case code == codes.PermissionDenied:
 		return fmt.Errorf("etcd at %s refuses the user %q: grant it the keys with the prefix %q", s.address, c.credentials.Username, c.layout.prefix)

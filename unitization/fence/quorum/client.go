@@ -125,8 +125,9 @@ func (c *client) explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
-		return fmt.Errorf("etcd at %s %w: %s", c.endpoint, errNoQuorum, status.Convert(err).Message())
+	// If the server notices the deadline before the client does, etcd 3.4 answers with the code Unknown and the text of Go's error.
+	if s := status.Convert(err); s.Code() == codes.Unavailable || s.Code() == codes.DeadlineExceeded || s.Message() == context.DeadlineExceeded.Error() {
+		return fmt.Errorf("etcd at %s %w: %s", c.endpoint, errNoQuorum, s.Message())
 	}
 	switch err = rpctypes.Error(err); {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):

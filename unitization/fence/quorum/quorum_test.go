@@ -2,14 +2,23 @@ package quorum
 
 import (
 	"encoding/json"
+	"errors"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/unitization/fence/access"
 )
+
+func TestATimeoutThatTheServerNoticesFirstMeansNoQuorum(t *testing.T) {
+	if got := new(client).explain(status.Error(codes.Unknown, "context deadline exceeded")); !errors.Is(got, errNoQuorum) {
+		t.Errorf("got %v, want %v", got, errNoQuorum)
+	}
+}
 
 func TestValidateNamesTheWrongField(t *testing.T) {
 	for want, edit := range map[string]func(*Config){
