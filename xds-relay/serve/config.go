@@ -147,6 +147,7 @@ type faults struct {
 	answerUnready       bool // streams are answered before the first commit mark
 	thirdInFlight       bool // no limit of two responses in flight
 	noFollow            bool // endpoints are not sent after their changed cluster
+	overtake            bool // endpoints are sent before the change of their cluster
 	noGate              bool // listeners and routes do not wait for clusters on a wildcard stream
 	dropAtOnce          bool // a removed cluster is dropped before the routes that named it
 	noCatchUp           bool // routes are sent at once although they are older than the client's

@@ -38,6 +38,7 @@ var planted = []struct {
 	{"answered before ready", func(f *faults) { f.answerUnready = true }, []string{"loopback: not ready"}},
 	{"a third response in flight", func(f *faults) { f.thirdInFlight = true }, []string{"in-flight", "equal"}},
 	{"endpoints don't follow their cluster", func(f *faults) { f.noFollow = true }, []string{"follow", "gates"}},
+	{"endpoints overtake their cluster", func(f *faults) { f.overtake = true }, []string{"overtaking"}},
 	{"routes don't wait for clusters", func(f *faults) { f.noGate = true }, []string{"gates", "never without"}},
 	{
 		"a cluster dropped before the routes that name it", func(f *faults) { f.dropAtOnce = true },

@@ -114,7 +114,7 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 			if last := s.table.shelf(sub.kind.url).last(name); last != nil {
 				res = last
 			}
-		case s.early(sub, now, res):
+		case s.early(sub, now, res), s.overtakes(sub, name):
 			continue
 		case s.cfg.faults.silentOnMissing && res.missing:
 			delete(sub.due, name)
@@ -136,6 +136,18 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 		s.warm(sub, list)
 	}
 	return s.emit(sub, list, now)
+}
+
+// overtakes reports whether these are the endpoints of a changed cluster that waits for the answer to the previous clusters. gRPC for
+// Java would connect to new localities with the cluster's old TLS settings, and keep these for ever (rule 4). Only gRPC requests
+// clusters by name in this form of the protocol, and it answers without waiting for endpoints, unlike Envoy.
+func (s *core) overtakes(sub *subscription, name string) bool {
+	clusters := s.types[ClusterType]
+	if sub.kind.url != EndpointType || s.incremental || clusters == nil || clusters.wildcard || len(clusters.flight) == 0 {
+		return false
+	}
+	_, changed := clusters.changed[name]
+	return changed && !s.cfg.faults.overtake
 }
 
 // content returns the answer for a name, or nil if there is none. Incremental streams also get an answer for names that this relay
