@@ -2,16 +2,39 @@ package apiserver
 
 import (
 	"maps"
+	"net/http"
 	"reflect"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	genericserver "k8s.io/apiserver/pkg/server"
+	"k8s.io/apiserver/pkg/server/mux"
+	"k8s.io/apiserver/pkg/server/routes"
 	"k8s.io/kube-openapi/pkg/common"
 	"k8s.io/kube-openapi/pkg/validation/spec"
 
 	generatedopenapi "pentad.dev/pentad/crds/v1alpha1/openapi"
 )
+
+// serveOpenAPI serves the OpenAPI documents, and builds each version when it is first requested. The library would build both at
+// the start, which takes longer than all the rest of a server's start.
+func serveOpenAPI(api *genericserver.APIServerHandler, documents routes.OpenAPI) {
+	lazily := func(install func(*mux.PathRecorderMux)) http.Handler {
+		built := sync.OnceValue(func() http.Handler {
+			paths := mux.NewPathRecorderMux("openapi")
+			install(paths)
+			return paths
+		})
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { built().ServeHTTP(w, r) })
+	}
+	v2 := lazily(func(paths *mux.PathRecorderMux) { documents.InstallV2(api.GoRestfulContainer, paths) })
+	v3 := lazily(func(paths *mux.PathRecorderMux) { documents.InstallV3(api.GoRestfulContainer, paths) })
+	api.NonGoRestfulMux.Handle("/openapi/v2", v2)
+	api.NonGoRestfulMux.Handle("/openapi/v3", v3)
+	api.NonGoRestfulMux.HandlePrefix("/openapi/v3/", v3)
+}
 
 // documented is a type of the API machinery with a name in OpenAPI and descriptions of its fields.
 type documented interface {

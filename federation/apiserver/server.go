@@ -17,6 +17,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	genericserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/apiserver/pkg/server/healthz"
+	"k8s.io/apiserver/pkg/server/routes"
 	"k8s.io/client-go/rest"
 	"k8s.io/kube-openapi/pkg/common"
 
@@ -57,8 +58,8 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("apiserver: scheme: %w", err)
 	}
 	codecs := serializer.NewCodecFactory(scheme)
-	generic, err := genericConfig(cfg, scheme, codecs, credentials).Complete(nil).
-		New(cfg.Name, genericserver.NewEmptyDelegate())
+	config := genericConfig(cfg, scheme, codecs, credentials).Complete(nil)
+	generic, err := config.New(cfg.Name, genericserver.NewEmptyDelegate())
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)
 	}
@@ -83,6 +84,7 @@ func New(cfg Config) (*Server, error) {
 			return nil, fmt.Errorf("apiserver: events: %w", err)
 		}
 	}
+	serveOpenAPI(generic.Handler, routes.OpenAPI{Config: config.OpenAPIConfig, V3Config: config.OpenAPIV3Config})
 	if cfg.Pages != nil {
 		generic.Handler.NonGoRestfulMux.HandlePrefix(pagesPrefix, cfg.Pages)
 		generic.Handler.NonGoRestfulMux.HandlePrefix(answersPrefix, cfg.Pages)
@@ -126,6 +128,7 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	for _, info := range []*string{&c.OpenAPIConfig.Info.Version, &c.OpenAPIV3Config.Info.Version} {
 		*info = cfg.Version
 	}
+	c.SkipOpenAPIInstallation = true // see serveOpenAPI
 
 	watches := c.LongRunningFunc
 	c.LongRunningFunc = func(r *http.Request, about *request.RequestInfo) bool {
