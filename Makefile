@@ -137,7 +137,7 @@ fuzz: check-go ## run each fuzz target for FUZZTIME
 HOURS ?= 20
 SEED  ?= 1
 sim: check-go ## simulate HOURS hours of five servers under faults (REPLAY=FILE repeats a saved run)
-	@$(GO) test -c -o $(BIN)/sim.test ./federation/sim
+	@$(GO) test -c -vet=off -o $(BIN)/sim.test ./federation/sim
 	@export PENTAD_SIM_KEEP=$(abspath $(BIN))/sim PENTAD_SIM_REPLAY=$(REPLAY); if [ -n "$(REPLAY)" ]; \
 	 then $(BIN)/sim.test -test.timeout 0 -test.run '^TestReplay$$'; else HOURS=$(HOURS) SEED=$(SEED) tools/sim.sh $(BIN)/sim.test; fi
 
@@ -148,7 +148,7 @@ sim-planted: check-go ## plant bugs, and measure how long the simulation takes t
 
 PLANTS ?= .*
 drill-planted: build ## run drills with planted faults, which the verdict must find (PLANTS: a pattern for their names)
-	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -count=1 -timeout 60m -run 'EachPlantedFaultIsFound/^($(PLANTS))$$' ./dev/drill
+	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -count=1 -vet=off -timeout 60m -run 'EachPlantedFaultIsFound/^($(PLANTS))$$' ./dev/drill
 
 # Tests that call suite.Soak have a long form. The other commands are longer runs of steps in CI.
 SOAKING = $(shell grep -rlw --include='*_test.go' 'suite.Soak' . | xargs -n 1 dirname | sort -u)

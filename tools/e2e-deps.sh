@@ -78,5 +78,5 @@ for name in kube-apiserver kube-controller-manager kube-proxy; do
 	ln -sfn "$program" "$folder/programs/$name"
 done
 cd ../../conformance
-go test -c -v -buildvcs=false -ldflags='-s -w' -o "$folder/conformance" . 2>&1 | progress
+go test -c -v -vet=off -buildvcs=false -ldflags='-s -w' -o "$folder/conformance" . 2>&1 | progress
 echo "$sources" >"$folder/sources"

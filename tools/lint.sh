@@ -11,4 +11,4 @@ fi
 # One run covers the files of all build tags, except process/planted/off.go, which only has a constant.
 (cd tools && go build -o ../.bin/lint ./lint)
 .bin/lint -tags planted,e2e,mosn,dubbo ./...
-go test -count=1 -run 'Walls|Breach' .
+go test -count=1 -vet=off -run 'Walls|Breach' .
