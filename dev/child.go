@@ -150,6 +150,9 @@ func closeAll(listeners []*net.TCPListener) {
 	}
 }
 
+// oneThread is for children that don't sync to disk. Many processes share few cores, where a second thread would mostly look for work.
+const oneThread = "GOMAXPROCS=1"
+
 // command prepares the process. After the start, the caller must close the returned files.
 func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exec.Cmd, []*os.File, error) {
 	var files []*os.File
@@ -189,9 +192,7 @@ func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exe
 	}
 	cmd.Env = append(cmd.Env, fmt.Sprintf("LISTEN_FDS=%d", len(names)), "LISTEN_FDNAMES="+strings.Join(names, ":"))
 	if c.spec.Role != RoleServer && c.spec.Role != RoleSample && c.spec.Role != RoleKeeper && os.Getenv("GOMAXPROCS") == "" {
-		// Many processes share few cores, where a second thread would mostly look for work. Processes that sync to disk keep
-		// theirs.
-		cmd.Env = append(cmd.Env, "GOMAXPROCS=1")
+		cmd.Env = append(cmd.Env, oneThread)
 	}
 	cmd.Env = append(cmd.Env, c.spec.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.spec.user}

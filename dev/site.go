@@ -46,6 +46,9 @@ type Config struct {
 	Records bool
 	// Asynchronous plants a fault in all stores, for drills. See ledger.Config.
 	Asynchronous bool
+	// NoSync says that the sample's stores don't sync their files, for drills: these kill processes, but not the machine. Servers
+	// always sync.
+	NoSync bool
 	// Envoy is an executable of Envoy. If it is set, an Envoy runs in the first Full center, with a client that makes all its calls
 	// through it.
 	Envoy string

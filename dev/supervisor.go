@@ -11,8 +11,14 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"pentad.dev/pentad/dev/sample/record"
 )
+
+// timerSlack is how much later the kernel may end a child's sleep. After each wake-up, the monitor thread of Go's runtime polls every
+// 20 µs. With the usual slack of 50 µs, thirty processes spend a fifth of their processor time on that.
+const timerSlack = time.Millisecond
 
 // stopGrace is the default time that a child may take to stop before it is killed.
 const stopGrace = 2 * time.Second
@@ -42,6 +48,7 @@ func newSupervisor(binary, logs string, grace time.Duration, log *slog.Logger, n
 	go func() {
 		runtime.LockOSThread() // never unlocked: when the goroutine ends, the thread ends, and the remaining children with it
 		defer close(s.done)
+		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0) // children inherit it from this thread, see prctl(2)
 		for fork := range s.forks {
 			fork()
 		}

@@ -127,7 +127,7 @@ func (s *Site) sample(place Place, name string, instances []sample.Instance, led
 	env, err := s.bootstrap(place, name, center.relays)
 	config := &sample.ServerConfig{
 		Name: name, Place: place.Place, Listen: sample.Listen{Admin: at[adminListener]}, XDS: true, Instances: instances,
-		Ledgers: ledgers, Asynchronous: s.cfg.Asynchronous,
+		Ledgers: ledgers, Asynchronous: s.cfg.Asynchronous, NoSync: s.cfg.NoSync,
 	}
 	if s.sale != nil {
 		config.Scene = s.SceneFile()
@@ -139,6 +139,9 @@ func (s *Site) sample(place Place, name string, instances []sample.Instance, led
 		}
 		config.Relays = relayPeers(place, center.relays)
 		config.Agents = []sample.Peer{{Name: AgentName(place.Center), GRPC: center.agent}}
+	}
+	if s.cfg.NoSync {
+		env = append(env, oneThread)
 	}
 	return Spec{Name: name, Role: RoleSample, Place: place.Place, Env: env, Listeners: listeners}, config, err
 }

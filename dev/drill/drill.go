@@ -44,9 +44,10 @@ type Drill struct {
 	gone    chan string
 
 	quickWrites atomic.Bool
-	visited     []visit // used by churn
-	baselines   int     // how often everything was returned to the baseline
-	staysDown   bool    // a region is cut off or dead until a later step
+	visited     []visit    // used by churn
+	starting    sync.Mutex // held by churn while a process starts, or while a change is on its way
+	baselines   int        // how often everything was returned to the baseline
+	staysDown   bool       // a region is cut off or dead until a later step
 	// primaries contains the members of stores that take writes at the end, and unitizationOf the Unitization of each store.
 	primaries, unitizationOf map[string]string
 
@@ -101,7 +102,7 @@ func (d *Drill) Run(ctx context.Context) error {
 	config := dev.Config{
 		Estate: d.cfg.Estate, Data: estateFolder(d.cfg.Data), Binary: d.cfg.Binary, Out: d.screen, Log: d.cfg.Log,
 		Notify: d.notice, Asynchronous: d.cfg.Plant == PlantAsynchronous, Records: true, Traffic: trafficFor(idleCores()),
-		ElectionTimeout: electionTimeout, Shop: d.shop, Sale: d.saleConfig, Bank: d.bankConfig,
+		NoSync: true, ElectionTimeout: electionTimeout, Shop: d.shop, Sale: d.saleConfig, Bank: d.bankConfig,
 	}
 	if d.saleConfig != nil {
 		config.ElectionTimeout = 0 // the longer default: a sale measures no elections, and a busy machine should cause few

@@ -38,6 +38,8 @@ type ServerConfig struct {
 	Agents []Peer `json:"agents,omitempty"`
 	// Asynchronous plants a fault: the ledgers acknowledge writes that no other member has. See ledger.Config.
 	Asynchronous bool `json:"asynchronous,omitempty"`
+	// NoSync says that the ledgers don't sync their files. See ledger.Config.
+	NoSync bool `json:"noSync,omitempty"`
 	// Scene is the file with the Scene of a sale. If it is set, each instance without a cell has a fixed Capacity, and an adaptive
 	// limit in front of it.
 	Scene string `json:"scene,omitempty"`

@@ -37,6 +37,8 @@ type Config struct {
 	// Asynchronous plants a fault for drills: the member acknowledges a write as soon as the primary alone has it on disk, like a
 	// store that replicates asynchronously but is declared as synchronous.
 	Asynchronous bool
+	// NoSync leaves entries and tokens in the kernel's cache. They then survive the death of the process, but not of the machine.
+	NoSync bool
 	// Log may be nil.
 	Log *slog.Logger
 

@@ -46,6 +46,8 @@ type files struct {
 	kept int
 	// ends are the offsets where the records end.
 	ends []int64
+	// noSync is Config.NoSync.
+	noSync bool
 }
 
 // openFiles opens a directory for this process alone, and returns its content. It cuts off an incomplete end of the log, which was
@@ -190,14 +192,21 @@ func (f *files) truncate(n int) error {
 	return errors.Join(f.log.Truncate(f.size()), f.log.Sync())
 }
 
-func (f *files) sync() error { return unix.Fdatasync(int(f.log.Fd())) }
+func (f *files) sync() error { return f.syncData(f.log) }
+
+func (f *files) syncData(file *os.File) error {
+	if f.noSync {
+		return nil
+	}
+	return unix.Fdatasync(int(file.Fd()))
+}
 
 func (f *files) keep(token uint64) error {
 	f.kept++
 	if _, err := f.token.WriteAt(slot(token), int64(f.kept%2)*slotBytes); err != nil {
 		return err
 	}
-	return unix.Fdatasync(int(f.token.Fd()))
+	return f.syncData(f.token)
 }
 
 func (f *files) note(e Event) error {

@@ -74,6 +74,7 @@ func New(cfg Config) (*Member, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ledger %s of %s: %w", cfg.Member, cfg.Store, err)
 	}
+	disk.noSync = cfg.NoSync
 	m.disk = disk
 	if cut > 0 {
 		m.log.Warn("cut an incomplete end off the log: it was never acknowledged", "bytes", cut, "entries", len(entries))
