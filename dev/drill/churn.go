@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -38,7 +39,8 @@ const (
 
 // churn changes endpoints for some time. One goroutine drains baseline instances and resumes them, one after another, and waits
 // each time until every relay has the change. Another goroutine starts instances as separate processes, lets them take traffic, and
-// drains or kills them.
+// drains or kills them. The first goroutine pauses while such a process starts. That takes both cores for 0.1 s, because every
+// process reads the new address for network cuts. In a real estate, it costs agents and relays nothing.
 func (d *Drill) churn(ctx context.Context) error { return d.churnWithin(ctx, churnFor) }
 
 // churnShortly does the same for a shorter time.
@@ -91,7 +93,10 @@ func (d *Drill) toggle(ctx context.Context, places []dev.Place, over func() bool
 			}
 			in := second(instances, d.plainServices()[round%len(d.plainServices())])
 			for _, what := range []string{drained, resumed} {
-				if err := d.change(ctx, place, in, what); err != nil {
+				d.starting.Lock()
+				err := d.change(ctx, place, in, what)
+				d.starting.Unlock()
+				if err != nil {
 					return err
 				}
 				if err := pause(ctx, togglePause); err != nil {
@@ -203,6 +208,9 @@ func (d *Drill) visitors(ctx context.Context, over func() bool) error {
 
 // visit adds one instance, and drains or kills it later.
 func (d *Drill) visit(ctx context.Context, place dev.Place, service, name string, kill bool) error {
+	d.starting.Lock()
+	started := sync.OnceFunc(d.starting.Unlock)
+	defer started()
 	in, err := d.site.AddInstance(place.Center, service, name)
 	if err != nil {
 		return err
@@ -221,6 +229,7 @@ func (d *Drill) visit(ctx context.Context, place dev.Place, service, name string
 		d.visited = append(d.visited, visit{name, 0})
 		return nil
 	}
+	started()
 	d.recorder.ready(process)
 	from := record.Now()
 	if err := d.change(ctx, place, in, added); err != nil {
