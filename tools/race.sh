@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # Runs each test once. Concurrent code runs under the race detector. The tests whose first line says so (process/suite) run without it.
 # All builds can break rules (process/planted). The arguments are more flags for go test.
+#   PART=computing  only the tests that never wait for the clock: single-threaded packages, and the simulation without the detector
+#   PART=waiting    only the others
 set -euo pipefail
 cd "$(dirname "$0")/.."
+[[ ${PART:-} =~ ^(computing|waiting|)$ ]] || { echo "PART=$PART: must be computing or waiting; leave it out for both" >&2; exit 2; }
 
 # In a bubble of testing/synctest, two threads that use channels of timers at the same time share one context of the race detector,
 # and crash it (golang/go#78156). So packages with bubbles run on one thread. The race detector still checks the order of events.
@@ -30,11 +33,18 @@ without=$(git grep --untracked -lE '\bsuite\.(Planted|SingleThreaded|NoRace)\(' 
 		}' "$file" || exit 1
 done | grep -vFf <(printf '%s \n' "${single[@]}"))
 names=$(cut -d ' ' -f 2 <<<"$without" | sort -u | paste -sd '|')
-mapfile -t packages < <(cut -d ' ' -f 1 <<<"$without" | sort -u)
+simulation=$PWD/federation/sim
+mapfile -t packages < <(cut -d ' ' -f 1 <<<"$without" | sort -u | grep -vxF "$simulation")
 
-echo "under the race detector"
-CGO_ENABLED=1 go test -race -tags planted "$@" "${concurrent[@]}"
-CGO_ENABLED=1 go test -race -tags planted "$@" -cpu 1 "${bubbles[@]}"
-echo "without the race detector"
-go test -tags planted "$@" "${single[@]}"
-go test -tags planted "$@" -run "^($names)\$" "${packages[@]}"
+if [ "${PART:-}" != computing ]; then
+	echo "under the race detector"
+	CGO_ENABLED=1 go test -race -tags planted "$@" "${concurrent[@]}"
+	CGO_ENABLED=1 go test -race -tags planted "$@" -cpu 1 "${bubbles[@]}"
+	echo "without the race detector"
+	go test -tags planted "$@" -run "^($names)\$" "${packages[@]}"
+fi
+if [ "${PART:-}" != waiting ]; then
+	echo "tests that only compute, without the race detector"
+	go test -tags planted "$@" "${single[@]}"
+	go test -tags planted "$@" -run "^($names)\$" "$simulation"
+fi
