@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs each test once. Concurrent code runs under the race detector. The tests whose first line says so (process/suite) run without it.
 # All builds can break rules (process/planted). The arguments are more flags for go test.
-#   PART=computing  only the tests that never wait for the clock: single-threaded packages, and the simulation without the detector
+#   PART=computing  only the tests that a busy machine cannot disturb: single-threaded packages, and the simulation without the detector
 #   PART=waiting    only the others
 set -euo pipefail
 cd "$(dirname "$0")/.."
