@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/process/beat"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // maintain does the agent's periodic work, once in each heartbeat.
 func (a *Agent) maintain(ctx context.Context) {
 	began, answered, next, check := time.Now(), 0, time.Time{}, time.Time{}
-	tick := time.NewTicker(a.heartbeat())
+	tick := beat.Every(a.heartbeat())
 	defer tick.Stop()
 	for {
 		select {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"k8s.io/apiserver/pkg/server/dynamiccertificates"
+
+	"pentad.dev/pentad/process/beat"
 )
 
 // followEvery is how often the server reads its certificates again.
@@ -79,7 +81,7 @@ func (c *credentials) renew() (changed bool, err error) {
 }
 
 func (c *credentials) follow(ctx context.Context) {
-	ticker := time.NewTicker(c.every)
+	ticker := beat.Every(c.every)
 	defer ticker.Stop()
 	for {
 		select {

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/process/beat"
 )
 
 const (
@@ -112,7 +113,7 @@ func (r *Reader) Run(ctx context.Context, update func(Update) error) error {
 		defer own.Close()
 	}
 	defer r.close()
-	ticker := time.NewTicker(checkInterval)
+	ticker := beat.Every(checkInterval)
 	defer ticker.Stop()
 	for {
 		var feeds []feed.ID

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"pentad.dev/pentad/process/beat"
 )
 
 // errSilent ends a stream if nothing has arrived from the other end for too long.
@@ -62,8 +64,8 @@ func (x *exchange[In, Out]) receive(start time.Time) error {
 }
 
 func (x *exchange[In, Out]) transmit(ctx context.Context, start time.Time) error {
-	beat := time.NewTicker(x.heartbeat)
-	defer beat.Stop()
+	due := beat.Every(x.heartbeat)
+	defer due.Stop()
 	again := time.NewTimer(time.Hour)
 	defer again.Stop()
 	x.beat()
@@ -73,7 +75,7 @@ func (x *exchange[In, Out]) transmit(ctx context.Context, start time.Time) error
 				return x.cause(err)
 			}
 			select {
-			case <-beat.C:
+			case <-due.C:
 				x.beat()
 			default:
 			}
@@ -88,7 +90,7 @@ func (x *exchange[In, Out]) transmit(ctx context.Context, start time.Time) error
 			return err
 		case <-x.wake:
 		case <-again.C:
-		case <-beat.C:
+		case <-due.C:
 			if quiet := time.Since(start) - time.Duration(x.heard.Load()); quiet > silence(x.heartbeat) {
 				return fmt.Errorf("%w for %s", errSilent, quiet.Round(time.Millisecond))
 			}

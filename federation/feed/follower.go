@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"pentad.dev/pentad/federation/feed/feedpb"
+	"pentad.dev/pentad/process/beat"
 )
 
 // FollowerConfig configures a Follower.
@@ -127,7 +128,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		f.running(p)
 	}
 	f.mu.Unlock()
-	look := time.NewTicker(max(f.cfg.Patience/4, time.Millisecond))
+	look := beat.Every(max(f.cfg.Patience/4, time.Millisecond))
 	defer look.Stop()
 	for ctx.Err() == nil {
 		select {

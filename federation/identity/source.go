@@ -18,6 +18,8 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"pentad.dev/pentad/process/beat"
 )
 
 // reloadEvery is how often the process checks the files for changes. Certificates are valid for hours, so a few
@@ -170,7 +172,7 @@ func modified(files Files) (times [3]time.Time, err error) {
 // Run reads the files again whenever they change, until ctx is done. If the new files are incomplete or invalid, Run
 // logs this, and the last valid ones stay in use.
 func (s *Source) Run(ctx context.Context, log *slog.Logger) error {
-	ticker := time.NewTicker(reloadEvery)
+	ticker := beat.Every(reloadEvery)
 	defer ticker.Stop()
 	reminder := time.NewTicker(remindEvery)
 	defer reminder.Stop()

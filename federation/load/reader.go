@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/process/beat"
 )
 
 // forgetAfter is how long a server refuses copies of a removed feed. By then the other servers have removed theirs.
@@ -85,7 +86,7 @@ func (r *Reader) silence(id feed.ID) (silence time.Duration) {
 func (r *Reader) Run(ctx context.Context) error {
 	watch := r.set.Watch()
 	defer watch.Close()
-	ticker := time.NewTicker(Heartbeat)
+	ticker := beat.Every(Heartbeat)
 	defer ticker.Stop()
 	for {
 		select {

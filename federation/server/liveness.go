@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/process/beat"
 )
 
 const (
@@ -33,7 +34,7 @@ type uptime struct {
 func newUptime(now time.Time) *uptime { return &uptime{since: now, last: now} }
 
 func (a *uptime) run(ctx context.Context) error {
-	ticker := time.NewTicker(uptimeEvery)
+	ticker := beat.Every(uptimeEvery)
 	defer ticker.Stop()
 	for {
 		select {

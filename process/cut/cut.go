@@ -14,6 +14,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/beat"
 )
 
 const (
@@ -84,7 +85,7 @@ func (c *Cut) Run(ctx context.Context, log *slog.Logger) error {
 	defer close(c.over)
 	events, every, stop := c.watch(log)
 	defer stop()
-	ticker := time.NewTicker(every)
+	ticker := beat.Every(every)
 	defer ticker.Stop()
 	gone := false
 	for {

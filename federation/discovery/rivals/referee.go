@@ -13,6 +13,7 @@ import (
 
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/process/beat"
 )
 
 const (
@@ -226,7 +227,7 @@ func (r *Referee) tell() {
 // Run checks again, until ctx is done, the agents that wait, and those that write although another agent wrote the
 // reports.
 func (r *Referee) Run(ctx context.Context, service *feed.Service) error {
-	look := time.NewTicker(checkInterval)
+	look := beat.Every(checkInterval)
 	defer look.Stop()
 	for {
 		select {
