@@ -118,7 +118,7 @@ func (c *Controller) Lead(ctx context.Context, term uint64) {
 	defer group.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l := &leadership{cfg: c.cfg, term: term, memory: newMemory(), woken: make(chan struct{}, 1),
+	l := &leadership{cfg: c.cfg, term: term, memory: newMemory(), woken: make(chan struct{}, 1), awaits: make(chan struct{}, 1),
 		log: c.cfg.Log.With("term", term), held: &c.held}
 	group.Go(func() { l.readReports(ctx) })
 	group.Go(func() { l.pollSessions(ctx) })

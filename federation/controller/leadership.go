@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"log/slog"
 	"slices"
 	"sync"
@@ -25,6 +24,8 @@ type leadership struct {
 	memory *memory
 	log    *slog.Logger
 	woken  chan struct{}
+	// awaits tells pollSessions that a switchover has begun to wait for relays.
+	awaits chan struct{}
 	held   *atomic.Pointer[intentpb.Held]
 
 	mu       sync.Mutex
@@ -105,6 +106,7 @@ func (l *leadership) heard(state switchover.State) heard {
 			}
 		}
 	}
+	awaited := l.relaysAwaited
 	l.relaysAwaited = false
 	for name, o := range state.Switchovers {
 		if o.Phase >= switchover.PhaseDone {
@@ -117,6 +119,9 @@ func (l *leadership) heard(state switchover.State) heard {
 		if deadline, ok := deadline(view, name); ok {
 			h.deadlines[name] = deadline
 		}
+	}
+	if l.relaysAwaited && !awaited {
+		signal(l.awaits)
 	}
 	return h
 }
@@ -136,16 +141,18 @@ func deadline(view intent.View, name string) (time.Time, bool) {
 	if !ok {
 		return time.Time{}, false
 	}
-	var declared v1alpha1.Switchover
-	if json.Unmarshal(object.Value, &declared) != nil {
+	declared, ok := object.Declared().(*v1alpha1.Switchover)
+	if !ok {
 		return time.Time{}, false
 	}
-	return intent.Deadline(&declared), true
+	return intent.Deadline(declared), true
 }
 
-func (l *leadership) wake() {
+func (l *leadership) wake() { signal(l.woken) }
+
+func signal(c chan<- struct{}) {
 	select {
-	case l.woken <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

@@ -9,35 +9,27 @@ import (
 	"pentad.dev/pentad/unitization/switchover"
 )
 
-// pollSessions keeps the progress of sessions up to date. It asks the servers often while a switchover waits for
-// relays.
+// pollSessions keeps the progress of sessions up to date. When a switchover begins to wait for relays, it asks the servers at once,
+// and then often.
 func (l *leadership) pollSessions(ctx context.Context) {
-	var last time.Time
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for {
-		l.mu.Lock()
-		often := l.relaysAwaited
-		l.mu.Unlock()
-		if often || l.cfg.now().Sub(last) >= idlePollInterval {
-			last = l.cfg.now()
-			sessions := map[string]progress{}
-			for _, p := range l.cfg.Progress(ctx) {
-				heard := progress{age: time.Duration(p.GetAgeMs()) * time.Millisecond, rendered: p.GetRendered()}
-				if known, ok := sessions[p.GetSession()]; !ok || heard.age < known.age {
-					sessions[p.GetSession()] = heard
-				}
+	for ctx.Err() == nil {
+		asked := l.cfg.now()
+		sessions := map[string]progress{}
+		for _, p := range l.cfg.Progress(ctx) {
+			heard := progress{age: time.Duration(p.GetAgeMs()) * time.Millisecond, rendered: p.GetRendered()}
+			if known, ok := sessions[p.GetSession()]; !ok || heard.age < known.age {
+				sessions[p.GetSession()] = heard
 			}
-			l.mu.Lock()
-			l.sessions, l.asked = sessions, last
-			l.mu.Unlock()
-			l.wake()
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
+		pause := idlePollInterval
+		l.mu.Lock()
+		l.sessions, l.asked = sessions, asked
+		if l.relaysAwaited {
+			pause = pollInterval
 		}
+		l.mu.Unlock()
+		l.wake()
+		wait(ctx, nil, l.awaits, pause-l.cfg.now().Sub(asked))
 	}
 }
 
