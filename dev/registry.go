@@ -20,16 +20,18 @@ const (
 )
 
 // Health checks for the sample's instances. They notice a killed instance at once by its broken connection. The interval matters
-// only for instances that hang.
+// only for instances that hang, or that return after a long time. In an idle estate, checks are most of the sample's traffic.
 const (
-	checkInterval = "2s"
-	checkTimeout  = "1s"
+	checkInterval     = "2s"
+	idleCheckInterval = "5s"
+	checkTimeout      = "1s"
 )
 
 // Registry is the static registry file of one cluster, which the cluster's agent watches. During a drill, only the Registry writes
 // the file. Between drills, users may edit it.
 type Registry struct {
-	path string
+	path     string
+	interval string // of health checks
 
 	mu       sync.Mutex
 	services []registryService
@@ -74,11 +76,11 @@ type registryInstance struct {
 
 // openRegistry writes the file with the given instances. If the file exists, it stays as it is, because a user may have edited it,
 // and this Registry can't change it.
-func openRegistry(path string, services []Service, instances []sample.Instance) (*Registry, error) {
+func openRegistry(path, interval string, services []Service, instances []sample.Instance) (*Registry, error) {
 	if _, err := os.Stat(path); err == nil {
 		return &Registry{path: path}, nil
 	}
-	r := newRegistry(path, services)
+	r := newRegistry(path, interval, services)
 	for _, in := range instances {
 		if err := r.set(in, Ready); err != nil {
 			return nil, err
@@ -88,14 +90,14 @@ func openRegistry(path string, services []Service, instances []sample.Instance) 
 	return r, err
 }
 
-func newRegistry(path string, services []Service) *Registry {
-	r := &Registry{path: path}
+func newRegistry(path, interval string, services []Service) *Registry {
+	r := &Registry{path: path, interval: interval}
 	for _, s := range services {
 		r.services = append(r.services, registryService{
 			Name:  s.Name,
 			Ports: []registryPort{{Name: sample.PortName, Port: sample.PortNumber, Protocol: "GRPC"}},
 			Check: registryCheck{
-				Type: "grpc", Port: sample.PortName, Interval: checkInterval, Timeout: checkTimeout, Healthy: 1, Unhealthy: 2,
+				Type: "grpc", Port: sample.PortName, Interval: r.interval, Timeout: checkTimeout, Healthy: 1, Unhealthy: 2,
 			},
 			Instances: []registryInstance{},
 		})
@@ -116,7 +118,7 @@ func (r *Registry) addHTTP(service, healthPath string, in registryInstance) erro
 		r.services = append(r.services, registryService{
 			Name: service, Ports: []registryPort{{Name: shopPort, Port: 80, Protocol: "HTTP"}}, Instances: []registryInstance{in},
 			Check: registryCheck{
-				Type: "http", Port: shopPort, Path: healthPath, Interval: checkInterval, Timeout: checkTimeout, Healthy: 1, Unhealthy: 2,
+				Type: "http", Port: shopPort, Path: healthPath, Interval: r.interval, Timeout: checkTimeout, Healthy: 1, Unhealthy: 2,
 			},
 		})
 	}

@@ -76,7 +76,7 @@ type Traffic struct {
 }
 
 // trickle shows that everything works, and needs almost no processor time.
-var trickle = Traffic{Rate: 1, Writes: 0.02}
+var trickle = Traffic{Rate: 0.5, Writes: 0.02}
 
 // owner marks the data folder of a Site.
 const owner = "dev estate"

@@ -247,7 +247,7 @@ func TestAnEstateFileWithTrafficGoesBeforeTheDefaultsAndMayChangeIt(t *testing.T
 	}{
 		{plain + "\nrate: 10\nwrites: 5\n", dev.Traffic{Rate: 3, Writes: 2}, dev.Traffic{Rate: 10, Writes: 5}},
 		{plain, dev.Traffic{Rate: 3, Writes: 2}, dev.Traffic{Rate: 3, Writes: 2}},
-		{plain, dev.Traffic{}, dev.Traffic{Rate: 1, Writes: 0.02}},
+		{plain, dev.Traffic{}, dev.Traffic{Rate: 0.5, Writes: 0.02}},
 	} {
 		cfg.Estate, cfg.Traffic = write(t, c.estate), c.traffic
 		site := open(t, cfg) // the same data folder each time

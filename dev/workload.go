@@ -56,7 +56,12 @@ func (s *Site) laySample(place Place, _ []server.Peer) error {
 		return err
 	}
 	path := s.path("registry", place.Center+".yaml")
-	if s.centers[place.Center].registry, err = openRegistry(path, s.estate.Services, s.sale.registered(place.Center, config.Instances)); err != nil {
+	interval := checkInterval
+	if s.estate.Rate <= trickle.Rate {
+		interval = idleCheckInterval
+	}
+	registered := s.sale.registered(place.Center, config.Instances)
+	if s.centers[place.Center].registry, err = openRegistry(path, interval, s.estate.Services, registered); err != nil {
 		return err
 	}
 	return s.add(spec, config)
