@@ -53,6 +53,8 @@ type cluster struct {
 	lastEnded Run
 	// refused holds the callers that wait.
 	refused map[context.Context]refused
+	// admitted is true if a caller that waited was accepted for one feed since the last look. Its other feeds are still refused.
+	admitted bool
 	// notified records when each message was last sent.
 	notified map[string]time.Time
 }
@@ -103,7 +105,11 @@ func (r *Referee) Refusal(ctx context.Context, id feed.ID) error {
 		}
 		return err
 	}
-	delete(c.refused, ctx)
+	if _, waited := c.refused[ctx]; waited {
+		delete(c.refused, ctx)
+		c.admitted = true
+		r.tell()
+	}
 	c.streams[ctx] = caller
 	return nil
 }
@@ -258,6 +264,7 @@ func (r *Referee) look() (again map[string]bool, notices map[string][]string) {
 	defer r.mu.Unlock()
 	again, notices = map[string]bool{}, map[string][]string{}
 	for name, c := range r.clusters {
+		again[name], c.admitted = c.admitted, false
 		for _, w := range c.refused {
 			again[name] = true
 			// An agent that has just been restarted also waits, but not for long.
