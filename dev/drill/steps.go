@@ -13,6 +13,9 @@ import (
 // The durations of the steps. A drill takes about two minutes.
 const (
 	steadyFor = 10 * time.Second
+	// settlesIn is how long after the start an agent may still think that its instances are down. It started before them, and pauses
+	// for up to 2.2 s between health checks.
+	settlesIn = 2500 * time.Millisecond
 	churnFor  = 35 * time.Second
 	// shortChurnFor is for stories whose subject is something else.
 	shortChurnFor = 10 * time.Second
@@ -87,8 +90,11 @@ func (d *Drill) restore(ctx context.Context) error {
 
 // steady changes nothing and observes.
 func (d *Drill) steady(ctx context.Context) error {
+	if err := pause(ctx, settlesIn); err != nil {
+		return err
+	}
 	from := record.Now()
-	if err := pause(ctx, steadyFor); err != nil {
+	if err := pause(ctx, steadyFor-settlesIn); err != nil {
 		return err
 	}
 	if d.cfg.Plant == PlantStarved {
