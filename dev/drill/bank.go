@@ -119,18 +119,28 @@ func (b *bank) awaitWrites(ctx context.Context) (last map[string]int64, err erro
 	})
 }
 
-// awaitWhole waits until the primaries take writes, all other members copy them, and no check is red.
-func (b *bank) awaitWhole(ctx context.Context) error {
+// awaitCopied waits until the primaries have taken new transfers, and all members have them.
+func (b *bank) awaitCopied(ctx context.Context) error {
 	last, err := b.awaitWrites(ctx)
 	if err != nil {
 		return err
 	}
-	begun := record.Now()
 	for _, s := range b.stores {
 		for _, m := range s.Members {
 			if err := b.await(ctx, s.Name+" in "+m.Center+" to follow", func() error { return b.has(ctx, m, last[s.Name]) }); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// awaitWhole waits until the primaries take writes, all other members copy them, and no check is red.
+func (b *bank) awaitWhole(ctx context.Context) error {
+	begun := record.Now()
+	for range 2 { // a member may get the first transfers with a new copy of the database, before it follows
+		if err := b.awaitCopied(ctx); err != nil {
+			return err
 		}
 	}
 	followed := record.Now()
