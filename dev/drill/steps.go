@@ -94,7 +94,7 @@ func (d *Drill) steady(ctx context.Context) error {
 		return err
 	}
 	from := record.Now()
-	if err := pause(ctx, steadyFor-settlesIn); err != nil {
+	if err := pause(ctx, steadyFor); err != nil {
 		return err
 	}
 	if d.cfg.Plant == PlantStarved {
