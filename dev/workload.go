@@ -57,7 +57,7 @@ func (s *Site) laySample(place Place, _ []server.Peer) error {
 	}
 	path := s.path("registry", place.Center+".yaml")
 	interval := checkInterval
-	if s.estate.Rate <= trickle.Rate {
+	if s.cfg.Traffic == (Traffic{}) && s.estate.Rate <= trickle.Rate { // a drill sets Traffic
 		interval = idleCheckInterval
 	}
 	registered := s.sale.registered(place.Center, config.Instances)
