@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -150,8 +151,20 @@ func closeAll(listeners []*net.TCPListener) {
 	}
 }
 
-// oneThread is for children that don't sync to disk. Many processes share few cores, where a second thread would mostly look for work.
+// oneThread is the default for children that don't sync to disk. Many processes share few cores, where a second thread would mostly look
+// for work.
 const oneThread = "GOMAXPROCS=1"
+
+// fewCores is the number of cores up to which oneThread also pays for children that sync, although each sync delays their other work.
+const fewCores = 4
+
+// sharedCores returns the environment of a child that syncs to disk.
+func (s *Site) sharedCores() []string {
+	if s.cfg.ShareCores && runtime.NumCPU() <= fewCores && os.Getenv("GOMAXPROCS") == "" {
+		return []string{oneThread}
+	}
+	return nil
+}
 
 // command prepares the process. After the start, the caller must close the returned files.
 func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exec.Cmd, []*os.File, error) {

@@ -164,7 +164,7 @@ func (s *Site) layServer(place Place, servers []server.Peer) error {
 	if s.cfg.ElectionTimeout > 0 {
 		config.ElectionTimeout = &metav1.Duration{Duration: s.cfg.ElectionTimeout}
 	}
-	return s.add(Spec{Name: name, Role: RoleServer, Place: place.Place, Listeners: listeners}, config)
+	return s.add(Spec{Name: name, Role: RoleServer, Place: place.Place, Env: s.sharedCores(), Listeners: listeners}, config)
 }
 
 func (s *Site) layRelays(place Place, servers []server.Peer) error {
@@ -301,7 +301,7 @@ func (s *Site) writes(here Place) []sample.Writes {
 		for _, service := range u.Services {
 			all = append(all, sample.Writes{
 				Service: service, Unitization: u.Name, Shards: u.Shards, Header: u.Header,
-				First: u.Shards * before / clients,
+				First: float64(u.Shards*before) / float64(clients),
 				Rate:  s.estate.Writes / float64(clients) / float64(len(u.Services)),
 			})
 		}

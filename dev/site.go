@@ -49,6 +49,9 @@ type Config struct {
 	// NoSync says that the sample's stores don't sync their files, for drills: these kill processes, but not the machine. Servers
 	// always sync.
 	NoSync bool
+	// ShareCores gives the servers and the sample one thread each on a machine with few cores. Tests of the servers leave it out, so
+	// that their code runs in parallel.
+	ShareCores bool
 	// Envoy is an executable of Envoy. If it is set, an Envoy runs in the first Full center, with a client that makes all its calls
 	// through it.
 	Envoy string

@@ -147,6 +147,8 @@ func (s *Site) sample(place Place, name string, instances []sample.Instance, led
 	}
 	if s.cfg.NoSync {
 		env = append(env, oneThread)
+	} else {
+		env = append(env, s.sharedCores()...)
 	}
 	return Spec{Name: name, Role: RoleSample, Place: place.Place, Env: env, Listeners: listeners}, config, err
 }

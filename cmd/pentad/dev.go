@@ -34,7 +34,7 @@ and --estate reads another one from a YAML file.`,
 			if err != nil {
 				return err
 			}
-			config.Log, config.Out = log, cmd.OutOrStdout()
+			config.Log, config.Out, config.ShareCores = log, cmd.OutOrStdout(), true
 			if !cmd.Flags().Changed("envoy") {
 				config.Envoy = dev.FindEnvoy()
 			}

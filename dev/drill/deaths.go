@@ -57,7 +57,7 @@ func (d *Drill) waitLeader(ctx context.Context, other string) (string, error) {
 func (d *Drill) elect(ctx context.Context, leader string, region bool, kill func() record.Time) error {
 	d.quickWrites.Store(true)
 	defer d.quickWrites.Store(false)
-	if err := pause(ctx, writePause); err != nil { // after this, every writer writes quickly
+	if err := pause(ctx, d.writePause); err != nil { // after this, every writer writes quickly
 		return err
 	}
 	election := oracle.Election{Step: d.recorder.step(), Old: strings.TrimPrefix(leader, "server-"), Region: region}

@@ -43,6 +43,7 @@ type Drill struct {
 	files   map[string]string
 	gone    chan string
 
+	writePause  time.Duration // between the writes of one writer of intent
 	quickWrites atomic.Bool
 	visited     []visit    // used by churn
 	starting    sync.Mutex // held by churn while a process starts, or while a change is on its way
@@ -99,10 +100,12 @@ func (d *Drill) Run(ctx context.Context) error {
 	if err := freshFolder(d.cfg.Data); err != nil {
 		return err
 	}
+	idle := idleCores()
+	d.writePause = writePauseFor(idle)
 	config := dev.Config{
 		Estate: d.cfg.Estate, Data: estateFolder(d.cfg.Data), Binary: d.cfg.Binary, Out: d.screen, Log: d.cfg.Log,
-		Notify: d.notice, Asynchronous: d.cfg.Plant == PlantAsynchronous, Records: true, Traffic: trafficFor(idleCores()),
-		NoSync: true, ElectionTimeout: electionTimeout, Shop: d.shop, Sale: d.saleConfig, Bank: d.bankConfig,
+		Notify: d.notice, Asynchronous: d.cfg.Plant == PlantAsynchronous, Records: true, Traffic: trafficFor(idle),
+		NoSync: true, ShareCores: true, ElectionTimeout: electionTimeout, Shop: d.shop, Sale: d.saleConfig, Bank: d.bankConfig,
 	}
 	if d.saleConfig != nil {
 		config.ElectionTimeout = 0 // the longer default: a sale measures no elections, and a busy machine should cause few

@@ -24,6 +24,12 @@ func trafficFor(idle float64) dev.Traffic {
 	return dev.Traffic{Writes: writes, Rate: 2 * writes}
 }
 
+// writePauseFor chooses the pause between the writes of one writer of intent: one to four writes a second. Every server applies each of
+// them, and every relay and agent reads it.
+func writePauseFor(idle float64) time.Duration {
+	return time.Duration(float64(time.Second) / min(max(idle/2, 1), 4))
+}
+
 // idleCores measures for a moment how many cores are idle. If the system does not report it, all cores count as idle.
 func idleCores() float64 {
 	idle, all, err := processorTime()

@@ -3,6 +3,7 @@ package drill
 import (
 	"runtime"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/dev"
 )
@@ -16,6 +17,14 @@ func TestTrafficFollowsTheIdleCoresWithinBounds(t *testing.T) {
 	} {
 		if got := trafficFor(idle); got != want {
 			t.Errorf("with %g idle cores: got %+v, want %+v", idle, got, want)
+		}
+	}
+}
+
+func TestWritesOfIntentFollowTheIdleCoresWithinBounds(t *testing.T) {
+	for idle, want := range map[float64]time.Duration{0: time.Second, 2: time.Second, 4: time.Second / 2, 64: time.Second / 4} {
+		if got := writePauseFor(idle); got != want {
+			t.Errorf("with %g idle cores: got %v, want %v", idle, got, want)
 		}
 	}
 }

@@ -23,8 +23,7 @@ const (
 	writers = 3
 	// writeTimeout limits a write, including the client's retries.
 	writeTimeout = 500 * time.Millisecond
-	// writePause is the pause between the writes of one writer, and quickPause the pause while the drill waits for a new leader.
-	writePause = 250 * time.Millisecond
+	// quickPause is the pause between the writes of one writer while the drill waits for a new leader. See also writePauseFor.
 	quickPause = 20 * time.Millisecond
 )
 
@@ -36,6 +35,7 @@ type writer struct {
 	name     string
 	client   *client.Client
 	recorder *recorder
+	pause    time.Duration
 	quick    *atomic.Bool
 }
 
@@ -44,7 +44,7 @@ func (d *Drill) newWriter(i int) (*writer, error) {
 	addresses := d.site.API()
 	first := i % len(addresses)
 	c, err := d.site.Client(writeTimeout, append(addresses[first:len(addresses):len(addresses)], addresses[:first]...)...)
-	return &writer{name: writerName(i), client: c, recorder: d.recorder, quick: &d.quickWrites}, err
+	return &writer{name: writerName(i), client: c, recorder: d.recorder, pause: d.writePause, quick: &d.quickWrites}, err
 }
 
 // run writes until ctx ends.
@@ -52,7 +52,7 @@ func (w *writer) run(ctx context.Context) error {
 	defer w.client.Close()
 	for n := 1; ; n++ {
 		w.write(ctx, n)
-		pause := writePause
+		pause := w.pause
 		if w.quick.Load() {
 			pause = quickPause
 		}

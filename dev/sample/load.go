@@ -195,7 +195,7 @@ func (l *Load) call(ctx context.Context, writer *record.Writer) error {
 		})
 	}
 	for _, stream := range streams {
-		all.Go(func() { l.openLoop(ctx, stream.rate(), stream.one) })
+		all.Go(func() { stream.run(ctx) })
 	}
 	all.Wait()
 	return err

@@ -84,8 +84,9 @@ type Writes struct {
 	Shards      int    `json:"shards"`
 	// Header carries the user's id, a decimal number. Its remainder by Shards is the shard. It is empty if there is one shard.
 	Header string `json:"header,omitempty"`
-	// First is the shard of the first write. If clients begin with different shards, each shard gets writes at even intervals.
-	First int `json:"first,omitempty"`
+	// First is the shard whose turn it is at time 0 of the machine's clock. It may have a fraction. If the clients' values are spread
+	// evenly, each shard gets writes at even intervals, whenever the clients have started.
+	First float64 `json:"first,omitempty"`
 	// Rate is the number of writes a second for each shard. The default is 1.
 	Rate float64 `json:"rate,omitempty"`
 }
@@ -124,8 +125,8 @@ func (c *LoadConfig) Validate() error {
 		if w.Shards < 1 || w.Shards > maxShards {
 			errs = append(errs, fmt.Errorf("%s: %d must be between 1 and %d", field("shards"), w.Shards, maxShards))
 		}
-		if w.First < 0 || w.First >= max(w.Shards, 1) {
-			errs = append(errs, fmt.Errorf("%s: %d must be below the number of shards, %d", field("first"), w.First, w.Shards))
+		if w.First < 0 || w.First >= float64(max(w.Shards, 1)) {
+			errs = append(errs, fmt.Errorf("%s: %g must be below the number of shards, %d", field("first"), w.First, w.Shards))
 		}
 		if w.Header == "" && w.Shards > 1 {
 			errs = append(errs, fmt.Errorf("%s: must not be empty if there is more than one shard", field("header")))

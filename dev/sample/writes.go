@@ -3,6 +3,7 @@ package sample
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 
@@ -73,9 +74,26 @@ func (w *writes) begins(ctx context.Context) bool {
 	}
 }
 
+// run writes until ctx ends.
+func (w *writes) run(ctx context.Context) {
+	wait, shard := w.nextTurn(record.Now())
+	select {
+	case <-ctx.Done():
+	case <-time.After(wait):
+		w.load.openLoop(ctx, w.rate(), func(n uint64) { w.one(n + uint64(shard) + 1) }) // it begins one turn later
+	}
+}
+
+// nextTurn returns the time until the next turn of a shard, and that shard.
+func (w *writes) nextTurn(now record.Time) (time.Duration, int) {
+	turns := now.Sub(0).Seconds()*w.rate() + w.First
+	next := math.Ceil(turns)
+	return time.Duration((next - turns) / w.rate() * float64(time.Second)), int(math.Mod(next, float64(w.Shards)))
+}
+
 // one makes a write. Like a read, it has its own deadline.
 func (w *writes) one(n uint64) {
-	shard := int((n + uint64(w.First)) % uint64(w.Shards))
+	shard := int(n % uint64(w.Shards))
 	write := record.Write{
 		WriteID: w.id("w", n), Unitization: w.Unitization, Shard: shard, User: w.userOf(shard, n/uint64(w.Shards)),
 	}

@@ -78,11 +78,12 @@ func (c *Client) Append(ctx context.Context, w *ledgerpb.Write) (*ledgerpb.Appen
 	until := time.Now().Add(c.cfg.Patience)
 	unknown := false
 	for {
+		last := !time.Now().Before(until) // before the round, because one silent member may use up all the patience
 		answer, err := c.round(ctx, w, &unknown)
 		if err == nil || ctx.Err() != nil || status.Code(err) == codes.InvalidArgument {
 			return answer, err
 		}
-		if !time.Now().Before(until) {
+		if last {
 			if unknown {
 				return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 			}
