@@ -10,13 +10,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"pentad.dev/pentad/process/suite"
 )
 
 // This is cutOnFull on a real file system that is full.
 func TestCutOnAFullFileSystem(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); errors.Is(err, syscall.EPERM) {
-		t.Skip("SKIPPED: mounting a file system needs root; TestPlantedBugsAreFound does the same on a simulated disk")
+		suite.Need(t, errors.New("root, to mount a file system; TestPlantedBugsAreFound does the same on a simulated disk"))
 	} else if err != nil {
 		t.Fatal(err)
 	}
