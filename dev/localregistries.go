@@ -8,7 +8,7 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-const registriesSettings = `# What all agents of this estate may use for Registry objects. They read this file every second. See docs/registries.md.
+const registriesSettings = `# What all agents of this estate may use for Registry objects. They read this file every second. See docs/guides/connect/registries.md.
 allow: [127.0.0.0/8, "::1/128"]
 # credentials:
 # - {name: consul, addresses: ["127.0.0.1:8500"], plaintext: true, tokenFile: consul-token}

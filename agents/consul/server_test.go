@@ -35,7 +35,7 @@ const (
 	adminToken     = "aaaaaaaa-0000-0000-0000-000000000001"
 	pentadToken    = "aaaaaaaa-0000-0000-0000-000000000002"
 	pentadAccessor = "aaaaaaaa-0000-0000-0000-000000000003"
-	// pentadRules is the policy in docs/registries/consul.md.
+	// pentadRules is the policy in docs/guides/connect/registries/consul.md.
 	pentadRules = `node_prefix "" { policy = "read" } node_prefix "pentad-" { policy = "write" } service_prefix "" { policy = "write" }`
 	patience    = 2 * time.Minute
 )

@@ -256,7 +256,7 @@ func (c *client) explain(doing string, err error) error {
 	case slices.Contains([]string{"LOADING", "READONLY", "BUSY", "MASTERDOWN"}, code):
 		return fmt.Errorf("%s: %w: %.300q", doing, source.ErrLost, text)
 	case code == "NOPERM":
-		return fmt.Errorf("%s: Redis answered %.300q: give the user the rights that docs/registries/redis.md lists", doing, text)
+		return fmt.Errorf("%s: Redis answered %.300q: give the user the rights that docs/guides/connect/registries/redis.md lists", doing, text)
 	case code == "NOAUTH", code == "WRONGPASS":
 		return fmt.Errorf("%s: Redis answered %.300q: check the user and the password that spec.credentials names", doing, text)
 	}

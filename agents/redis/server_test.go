@@ -35,7 +35,7 @@ const (
 	testSession = 300
 )
 
-// server is a real Redis, and the programs that register there. The adapter's user has only the rights that docs/registries/redis.md lists.
+// server is a real Redis, and the programs that register there. The adapter's user has only the rights that docs/guides/connect/registries/redis.md lists.
 type server struct {
 	address, folder string
 	settings        v1alpha1.RedisRegistry

@@ -40,7 +40,7 @@ The command invite makes a token. With it, an agent or a relay gets its certific
 itself. The commands list, revoke and restore work with all certificates, also with those from other authorities. These four
 commands need a kubeconfig and a running server.
 
-Start with "pentad certs init". docs/certificates.md says which certificates each process needs, and how to use other
+Start with "pentad certs init". docs/guides/run/certificates.md says which certificates each process needs, and how to use other
 authorities.`,
 		Args: exactArgs(),
 	}
@@ -88,7 +88,7 @@ func (l lifetime) within(a *ca.Authority) (time.Duration, error) {
 	left := time.Until(a.Expires())
 	switch {
 	case left <= 0:
-		return 0, process.Usagef("the authority that would sign expired at %s: make new authorities in another folder (see docs/certificates.md)", date(a.Expires()))
+		return 0, process.Usagef("the authority that would sign expired at %s: make new authorities in another folder (see docs/guides/run/certificates.md)", date(a.Expires()))
 	case l == 0:
 		return min(leafLife, left), nil
 	case time.Duration(l) > left:

@@ -374,7 +374,7 @@ func TestTheDocumentedOpenSSLCommandsMakeAnIdentity(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("there is no openssl on this machine")
 	}
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "certificates.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "guides", "run", "certificates.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

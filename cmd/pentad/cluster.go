@@ -32,7 +32,7 @@ func newClusterCommand() *cobra.Command {
 		Use:   "cluster",
 		Short: "Let Kubernetes clusters join and leave the estate, and upgrade what runs in them",
 		Long: `Each command prints a manifest for kubectl. Pentad needs no access to the cluster: its agent connects to the servers.
-docs/clusters.md is the guide.`,
+docs/guides/run/clusters.md is the guide.`,
 		Args: exactArgs(),
 	}
 	cmd.AddCommand(newClusterJoinCommand(), newClusterUpgradeCommand(), newClusterLeaveCommand())
@@ -107,7 +107,7 @@ func findCenter(ctx context.Context, c *client.Client, name string) (*v1alpha1.C
 		names = append(names, all.Items[i].Name)
 	}
 	if len(names) == 0 {
-		return nil, process.Usagef("center %q is not declared, nor any other: declare it first, with its region (docs/clusters.md, Join)", name)
+		return nil, process.Usagef("center %q is not declared, nor any other: declare it first, with its region (docs/guides/run/clusters.md, Join)", name)
 	}
 	return nil, process.Usagef("center %q is not declared, only %q: declare it first, with its region", name, names)
 }

@@ -30,10 +30,10 @@ func pages(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
 	for _, name := range []string{
-		"install.md", "data-planes.md", "upstreams.md", "dns.md", "http.md",
-		"stores/keeper.md", "stores/postgres.md", "stores/mariadb.md", "stores/etcd.md", "stores/patroni.md",
+		"run/install.md", "connect/data-planes.md", "connect/upstreams.md", "connect/dns.md", "connect/http.md",
+		"connect/stores/keeper.md", "connect/stores/postgres.md", "connect/stores/mariadb.md", "connect/stores/etcd.md", "connect/stores/patroni.md",
 	} {
-		page, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
+		page, err := os.ReadFile(filepath.Join("..", "..", "docs", "guides", name))
 		if err != nil {
 			t.Fatal(err)
 		}

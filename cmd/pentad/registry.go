@@ -33,7 +33,7 @@ func newRegistryCommand() *cobra.Command {
 		Aliases: []string{"registries"},
 		Short:   "Show what agents import from registries and export into them",
 		Long: `A Registry is an object of the API. It connects Consul, Redis, ZooKeeper, etcd, Nacos or Eureka to the catalog. This command shows
-the last reports of the agents, for each cluster. It needs no quorum. See docs/registries.md.`,
+the last reports of the agents, for each cluster. It needs no quorum. See docs/guides/connect/registries.md.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -238,7 +238,7 @@ func exportCounts(e *answers.RegistryExport) string {
 // writeRegistries writes a row for each cluster and direction.
 func writeRegistries(out io.Writer, all []answers.Registry) error {
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(out, "There are no Registries. docs/registries.md shows how to connect one.")
+		_, err := fmt.Fprintln(out, "There are no Registries. docs/guides/connect/registries.md shows how to connect one.")
 		return err
 	}
 	var rows [][]string

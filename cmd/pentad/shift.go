@@ -14,7 +14,7 @@ func newShiftCommand() *cobra.Command {
 		Use:   "shift",
 		Short: "Explain, approve, roll back, resume or end a traffic shift",
 		Long: `A TrafficShift is an object of the API. It moves load between centers for a while, and takes it back. Apply one (see
-docs/examples), look at its plan, and approve it. See docs/traffic.md.`,
+docs/examples), look at its plan, and approve it. See docs/guides/traffic/sale.md.`,
 		Args: exactArgs(),
 	}
 	cmd.AddCommand(newShiftExplainCommand(), newShiftApproveCommand(),

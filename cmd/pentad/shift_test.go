@@ -15,7 +15,7 @@ import (
 )
 
 func TestTheGuideShowsWhatExplainWritesForItsShift(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/traffic.md")
+	guide, err := os.ReadFile("../../docs/guides/traffic/sale.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestTheGuideShowsWhatExplainWritesForItsShift(t *testing.T) {
 	})
 	var out bytes.Buffer
 	if err := writeShift(&out, &found); err != nil || !bytes.Contains(guide, out.Bytes()) {
-		t.Errorf("docs/traffic.md must show this (%v):\n%s", err, &out)
+		t.Errorf("docs/guides/traffic/sale.md must show this (%v):\n%s", err, &out)
 	}
 }
 

@@ -8,7 +8,7 @@ func newStoreCommand() *cobra.Command {
 		Aliases: []string{"stores"},
 		Short:   "Run, find and check the databases of units",
 		Long: `A Store is an object of the API. It declares a database with a primary and standbys in several centers. A keeper runs beside each
-member, and carries out the orders of switchovers. See docs/stores.md.`,
+member, and carries out the orders of switchovers. See docs/concepts/stores.md.`,
 	}
 	cmd.AddCommand(newStoreRunCommand(), newStoreDSNCommand(), newStoreListCommand(), newStoreShowCommand())
 	return cmd

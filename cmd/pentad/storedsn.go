@@ -40,7 +40,7 @@ string stays the same in a switchover. It contains no password.
   hosts   only the addresses, separated by commas; the default for etcd
 
 Other clients, which include most for MariaDB, can't choose a member. Give them an address of "pentad sidecar", which always leads to the
-primary. See docs/stores/applications.md.`,
+primary. See docs/guides/connect/stores/applications.md.`,
 		Example: `  psql "$(pentad store dsn orders --database shop --user app)"
   etcdctl --endpoints "$(pentad store dsn locks)" get key`,
 		Args: exactArgs("NAME"),

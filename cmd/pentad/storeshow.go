@@ -20,7 +20,7 @@ func newStoreListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the stores, with their primaries and the results of their prechecks",
-		Long:  "List the stores, with the last reports of their keepers. The command needs no quorum. See docs/stores/precheck.md.",
+		Long:  "List the stores, with the last reports of their keepers. The command needs no quorum. See docs/guides/connect/stores/precheck.md.",
 		Args:  exactArgs(),
 	}
 	return showing(cmd, func(c *client.Client, _ []string) (*answers.Stores, error) { return c.StoreStates(cmd.Context()) }, writeStoreList)
@@ -30,7 +30,7 @@ func newStoreShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show the members of a store, its precheck, and what its last switchovers cost",
-		Long:  "Show the last reports of a store's keepers. The command needs no quorum. See docs/stores/precheck.md.",
+		Long:  "Show the last reports of a store's keepers. The command needs no quorum. See docs/guides/connect/stores/precheck.md.",
 		Args:  exactArgs("NAME"),
 	}
 	read := func(c *client.Client, args []string) (*answers.OneStore, error) {
@@ -71,7 +71,7 @@ func showing[T any](cmd *cobra.Command, read func(*client.Client, []string) (T, 
 
 func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 	if len(found.Stores) == 0 {
-		fmt.Fprintln(b, "There are no Stores. docs/stores.md shows how to connect a database.")
+		fmt.Fprintln(b, "There are no Stores. docs/concepts/stores.md shows how to connect a database.")
 		return
 	}
 	var rows [][]string

@@ -21,7 +21,7 @@ func newSwitchoverCommand() *cobra.Command {
 		Use:   "switchover",
 		Short: "Explain, approve or abort a switchover",
 		Long: `A Switchover is an object of the API. Apply one (see docs/examples), look at its plan, approve it, and follow its progress. See
-docs/units.md.`,
+docs/concepts/units.md.`,
 		Args: exactArgs(),
 	}
 	cmd.AddCommand(newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand())
@@ -125,7 +125,7 @@ func newSwitchoverApproveCommand() *cobra.Command {
 		Long: `Show the plan, and ask for a confirmation. The answer yes approves exactly this plan. With --plan-hash the command doesn't ask:
 it approves the plan with that hash, and fails if the plan has changed.
 
-Stores with keepers have a precheck. The servers refuse the approval while a check is red. See docs/stores/precheck.md.`,
+Stores with keepers have a precheck. The servers refuse the approval while a check is red. See docs/guides/connect/stores/precheck.md.`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := api.client()

@@ -58,9 +58,9 @@ func TestExamplesAreValid(t *testing.T) {
 	}
 }
 
-// TestTheGuideShowsARealKind checks that docs/kinds.md shows the description that is compiled.
+// TestTheGuideShowsARealKind checks that docs/contributing/kinds.md shows the description that is compiled.
 func TestTheGuideShowsARealKind(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/kinds.md")
+	guide, err := os.ReadFile("../../docs/contributing/kinds.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestTheGuideShowsARealKind(t *testing.T) {
 	_, shown, _ := bytes.Cut(guide, []byte("```go\n"))
 	shown, _, ended := bytes.Cut(shown, []byte("```\n"))
 	if !ended || len(shown) == 0 || !bytes.Contains(source, shown) {
-		t.Errorf("docs/kinds.md must show the description in center.go as it is there; it shows:\n%s", shown)
+		t.Errorf("docs/contributing/kinds.md must show the description in center.go as it is there; it shows:\n%s", shown)
 	}
 }
 

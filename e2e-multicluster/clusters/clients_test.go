@@ -120,7 +120,7 @@ func (s *story) callerIn(c providers.Cluster, app, target string) *caller {
 	return &caller{name: c.Name() + " " + app, center: c.Name(), app: app, target: target, address: address}
 }
 
-// certified returns the Deployment of a client with a certificate in the volume identity, as docs/certificates.md describes it, and
+// certified returns the Deployment of a client with a certificate in the volume identity, as docs/guides/run/certificates.md describes it, and
 // with files in the volume bootstrap.
 func certified(cluster, app, containers string, files map[string]string) string {
 	data, err := json.Marshal(files)

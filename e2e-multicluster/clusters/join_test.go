@@ -104,7 +104,7 @@ func (f *federation) printed(ctx context.Context, args ...string) (string, error
 	return out, err
 }
 
-// join does what docs/clusters.md tells an administrator to do, and waits until the cluster is connected and its relays are ready.
+// join does what docs/guides/run/clusters.md tells an administrator to do, and waits until the cluster is connected and its relays are ready.
 func (f *federation) join(ctx context.Context, c providers.Cluster, center string, options ...string) error {
 	if err := f.install(ctx, c, center, options...); err != nil {
 		return err

@@ -329,7 +329,7 @@ func (s *checkedShop) checkChanges() {
 }
 
 func (s *checkedShop) applyExamples() {
-	page, err := os.ReadFile("../../docs/access.md")
+	page, err := os.ReadFile("../../docs/guides/traffic/access.md")
 	s.must(err)
 	applied := 0
 	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1) {
@@ -343,7 +343,7 @@ func (s *checkedShop) applyExamples() {
 		applied++
 	}
 	if applied == 0 {
-		s.Error("docs/access.md has no example")
+		s.Error("docs/guides/traffic/access.md has no example")
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestTheDocumentedExamplesAreLinesOfTheProgramsThatTestsRun(t *testing.T) {
-	page, err := os.ReadFile("../../docs/data-planes.md")
+	page, err := os.ReadFile("../../docs/guides/connect/data-planes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-// fleet is an estate of two regions with the services of docs/policies.md. Each instance answers HTTP and gRPC at one address.
+// fleet is an estate of two regions with the services of docs/guides/traffic/policies.md. Each instance answers HTTP and gRPC at one address.
 //
 //	orders    hz-a: hz-1 and hz-2 (v1), hz-beta (v2), blue and shadow (lanes); sh-a: sh-1 and sh-2 (v1)
 //	payments  hz-a: payments
@@ -221,9 +221,9 @@ func (f *fleet) overGRPC(name, target string, options ...grpc.DialOption) way {
 	}}
 }
 
-// examples returns the examples of docs/policies.md, by their heading and their number below it, as in "Centers 2".
+// examples returns the examples of docs/guides/traffic/policies.md, by their heading and their number below it, as in "Centers 2".
 func examples(t testing.TB) map[string]string {
-	page, err := os.ReadFile("../../docs/policies.md")
+	page, err := os.ReadFile("../../docs/guides/traffic/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -127,7 +127,7 @@ func TestAShiftMovesAndDropsCallsAndFailsNoOthers(t *testing.T) {
 	s.expectAccepted()
 }
 
-// stampsImportance checks the example of docs/policies.md.
+// stampsImportance checks the example of docs/guides/traffic/policies.md.
 func (w way) stampsImportance() error {
 	for path, want := range map[string]string{anyMethod: "2", "/shop.Reports/Yearly": "4"} {
 		if !w.envoy {

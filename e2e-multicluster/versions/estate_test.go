@@ -87,7 +87,7 @@ func (e *estate) notice(event dev.Event) {
 	e.ended.Store(true)
 }
 
-// diskHung is how a server ends whose disk failed or hung; see docs/operations.md.
+// diskHung is how a server ends whose disk failed or hung; see docs/guides/run/operations.md.
 const diskHung = "exit status 3"
 
 // keep copies folders to where they outlive the test.
@@ -147,7 +147,7 @@ func (e *estate) replace(b *build, names ...string) {
 	e.must(e.site.WaitReady(e.Context(), patience, names...))
 }
 
-// replaceServers replaces servers one after the other, the leader last, as docs/operations.md says.
+// replaceServers replaces servers one after the other, the leader last, as docs/guides/run/operations.md says.
 func (e *estate) replaceServers(b *build, centers ...string) {
 	e.Helper()
 	leader := e.leader()

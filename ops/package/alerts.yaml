@@ -1,5 +1,5 @@
 # Alert rules for Prometheus, over the metrics of servers, agents and relays that one job named "pentad" scrapes.
-# docs/operations.md says what each means.
+# docs/guides/run/operations.md says what each means.
 groups:
 - name: pentad
   rules:

@@ -133,13 +133,13 @@ func TestAlertsNameMetricsThatExistAndAreExplained(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(read(t, "alerts.yaml")), &all); err != nil {
 		t.Fatal(err)
 	}
-	page, exists := read(t, filepath.Join(root, "docs/operations.md")), metrics(t)
+	page, exists := read(t, filepath.Join(root, "docs/guides/run/operations.md")), metrics(t)
 	alerts := 0
 	for _, group := range all.Groups {
 		for _, rule := range group.Rules {
 			alerts++
 			if !strings.Contains(page, "\n| "+rule.Alert+" | ") {
-				t.Errorf("docs/operations.md does not say what %s means", rule.Alert)
+				t.Errorf("docs/guides/run/operations.md does not say what %s means", rule.Alert)
 			}
 			if rule.Labels["severity"] == "" || rule.Annotations["summary"] == "" {
 				t.Errorf("%s has no severity or no summary", rule.Alert)
@@ -152,7 +152,7 @@ func TestAlertsNameMetricsThatExistAndAreExplained(t *testing.T) {
 		}
 	}
 	if explained := strings.Count(page, "\n| Pentad"); explained != alerts {
-		t.Errorf("docs/operations.md explains %d alerts, alerts.yaml has %d", explained, alerts)
+		t.Errorf("docs/guides/run/operations.md explains %d alerts, alerts.yaml has %d", explained, alerts)
 	}
 }
 

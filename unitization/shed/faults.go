@@ -2,7 +2,7 @@ package shed
 
 import "pentad.dev/pentad/process/planted"
 
-// faults break the rules of docs/rules/shedding.md, so that tests can show that they notice.
+// faults break the rules of docs/contributing/rules/shedding.md, so that tests can show that they notice.
 type faults struct {
 	// shares breaks rule 1: no request waits, and each importance may use a share of the limit.
 	shares planted.Fault

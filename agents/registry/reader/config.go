@@ -1,5 +1,5 @@
 // Package reader imports a registry into the catalog. It keeps the rules that hold for all registries, and leaves the protocol to a
-// registry.Client. DESIGN.md explains how. The numbers of rules refer to docs/rules/registries.md.
+// registry.Client. DESIGN.md explains how. The numbers of rules refer to docs/contributing/rules/registries.md.
 package reader
 
 import (

@@ -30,7 +30,7 @@ spec:
         command: [sh, -c, "trap exit TERM; while true; do sleep 0.1; done"]
 `
 
-// docs/cluster-tests.md shows this test.
+// docs/guides/run/cluster-tests.md shows this test.
 func TestOrdersOutliveTheirAPIServer(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -93,7 +93,7 @@ func (f *facts) checks() []fence.Check {
 	}
 	for i, c := range checks {
 		if err := f.unread[c.Name]; errors.Is(err, errNoSetup) {
-			checks[i] = red(c.Name, "Run the setup SQL of docs/stores/mariadb.md at the primary.", "The table pentad.token is missing or empty.")
+			checks[i] = red(c.Name, "Run the setup SQL of docs/guides/connect/stores/mariadb.md at the primary.", "The table pentad.token is missing or empty.")
 		} else if err != nil {
 			checks[i] = red(c.Name, "Grant the missing privileges, or read the server's error log.", "The driver can't make this check: %v.", err)
 		}

@@ -40,7 +40,7 @@ import (
 var manual string
 
 func TestMain(m *testing.M) {
-	text, err := os.ReadFile("../../../docs/stores/mariadb.md")
+	text, err := os.ReadFile("../../../docs/guides/connect/stores/mariadb.md")
 	if _, missing := local.Find(); err == nil && missing == nil {
 		err = local.LeaveRoot()
 	}

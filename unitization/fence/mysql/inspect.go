@@ -69,7 +69,7 @@ func (d *Driver) unreachable(err error) []fence.Check {
 	case errors.Is(err, errOracle):
 		remedy = "Use MariaDB, or the driver webhook."
 	case final(err):
-		remedy = "Run the setup SQL of docs/stores/mariadb.md, and check the fields user and passwordFile in the keeper's configuration."
+		remedy = "Run the setup SQL of docs/guides/connect/stores/mariadb.md, and check the fields user and passwordFile in the keeper's configuration."
 	}
 	checks := []fence.Check{red(fence.CheckServer, remedy, "The driver can't use the server: %v.", err)}
 	if err := d.checkFolder(); errors.Is(err, fence.ErrNoData) {

@@ -109,7 +109,7 @@ func TestOtherVersionsAreNamed(t *testing.T) {
 }
 
 func TestTheManualHasTheSetupWithAllPrivileges(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/stores/mariadb.md")
+	manual, err := os.ReadFile("../../../docs/guides/connect/stores/mariadb.md")
 	if err != nil || !strings.Contains(string(manual), "```sql\n"+Setup+"```") {
 		t.Errorf("the manual differs from Setup (%v)", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-var errNoSetup = errors.New("the table pentad.token is missing or empty: run the setup SQL of docs/stores/mariadb.md at the primary")
+var errNoSetup = errors.New("the table pentad.token is missing or empty: run the setup SQL of docs/guides/connect/stores/mariadb.md at the primary")
 
 // view is the state of a server at one time.
 type view struct {

@@ -69,7 +69,7 @@ func startSites(t *testing.T) (a, b *site) {
 }
 
 func setupFromManual(t *testing.T) string {
-	page, err := os.ReadFile("../../../docs/stores/patroni.md")
+	page, err := os.ReadFile("../../../docs/guides/connect/stores/patroni.md")
 	must(t, err)
 	return string(regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(page)[1])
 }

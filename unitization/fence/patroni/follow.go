@@ -40,7 +40,7 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 			return nil
 		}
 		return errors.Join(v.unknown, fmt.Errorf("the cluster doesn't follow %s yet: if Patroni's log shows no rewind, the cluster "+
-			"needs a new copy from %s (docs/stores/patroni.md)", target.Name, target.Address))
+			"needs a new copy from %s (docs/guides/connect/stores/patroni.md)", target.Name, target.Address))
 	})
 }
 

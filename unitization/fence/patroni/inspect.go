@@ -81,7 +81,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	return e
 }
 
-const setupRemedy = "at the primary, run the SQL from docs/stores/patroni.md"
+const setupRemedy = "at the primary, run the SQL from docs/guides/connect/stores/patroni.md"
 
 func (d *Driver) checkPrivileges(ctx context.Context, f facts) fence.Check {
 	if !f.mayInsert {

@@ -25,7 +25,7 @@ import (
 	"pentad.dev/pentad/unitization/fence/postgres"
 )
 
-// The test follows docs/stores/postgres.md: a synchronous primary with two standbys, in Debian's layout, with TLS and under load.
+// The test follows docs/guides/connect/stores/postgres.md: a synchronous primary with two standbys, in Debian's layout, with TLS and under load.
 func TestAnExistingDatabaseIsAdoptedAsTheDocsSay(t *testing.T) {
 	t.Parallel()
 	const password = `it's a\ "pass:word"`

@@ -140,7 +140,7 @@ func checkPrivileges(f facts, config Config) fence.Check {
 		v.red(fmt.Sprintf("the role %s lacks %s", config.role(), strings.Join(names, ", ")), "run at the primary: "+strings.Join(f.Grants, "; "))
 	}
 	if !f.HasTable {
-		v.red("the database "+config.database()+" has no table pentad.token", "run the setup SQL from docs/stores/postgres.md at the primary")
+		v.red("the database "+config.database()+" has no table pentad.token", "run the setup SQL from docs/guides/connect/stores/postgres.md at the primary")
 	}
 	return v.check(fence.CheckPrivileges, "the role "+config.role()+" has all that it needs, and no role can write on a standby")
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // The page is read before the tests with real servers give up root and leave this folder.
-var page, errPage = os.ReadFile("../../../docs/stores/postgres.md")
+var page, errPage = os.ReadFile("../../../docs/guides/connect/stores/postgres.md")
 
 // block returns the first block of code in a language from the docs.
 func block(t *testing.T, language string) string {

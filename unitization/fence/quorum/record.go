@@ -22,7 +22,7 @@ const (
 // maxRecord limits the value of the key, in bytes.
 const maxRecord = 4096
 
-// record is the value of the key. Applications read it, so its format is public (docs/stores/etcd.md).
+// record is the value of the key. Applications read it, so its format is public (docs/guides/connect/stores/etcd.md).
 type record struct {
 	// Token is the highest token of all orders.
 	Token uint64 `json:"token,string"`
