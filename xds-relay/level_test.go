@@ -2,6 +2,7 @@ package relay
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -45,7 +46,7 @@ func TestOlderBuildsCannotUseADataFolderThatTheyWouldMisread(t *testing.T) {
 	if err := errors.Join(err, commit); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "4", version)
+	eventually(t, fmt.Sprint(level.Known), version)
 	if level.Known != process.NewestVersion {
 		t.Errorf("this build supports level %d of the estate, and data folders up to version %d: they must be the same", level.Known, process.NewestVersion)
 	}

@@ -5,18 +5,38 @@
 // knows when it connects. The leader raises the estate's level once all members know a higher one. The level never
 // falls.
 //
-//	1  the first kinds and commands
-//	2  kind Estate, Cluster.spec.onSilence, clusters that expire, restored estates
-//	3  tokens that can be revoked
-//	4  members state their level; the intent feed contains the estate's; objects have the conditions Ready and Connected;
-//	   clusters' records have transports of ports, and details of services and endpoints
+// Level 1 has the first kinds and commands.
+//
+// Level 2 adds kind Estate, Cluster.spec.onSilence, clusters that expire (SetLiveness), and restored estates (Reconcile).
+//
+// Level 3 adds join tokens that can be revoked (RevokeToken).
+//
+// Level 4 adds:
+//   - Kinds: TrafficShift and Registry.
+//   - Commands: StepShift, DecideShift, SetConditions and SetMeasured; for the certificates of agents and relays, CreateInvitation,
+//     NoteCertificate, UseCertificate and SetRevocation. Snapshots contain invitations and identities.
+//   - Status: the condition Ready of every object, the conditions that the leader reports, and Switchover.status.measured.
+//   - Cluster.spec: type Kubernetes, allow, network and gateways. Center: the drain annotation.
+//   - ServicePolicy.spec: gateway, weights, split, routes, hashHeader, retries, limits, outliers, calls, access, importance and capacity.
+//   - Store.spec: the drivers of databases, acknowledgements and lossLimit. Switchover.spec: dryRun.
+//   - Unitization.spec: keySources, and reads over HTTP.
+//   - The intent feed: the records Level, Identity, Shift and Registry, and the drains of Centers.
+//   - The feeds of clusters: transports and application protocols of ports, details of services and endpoints, endpoints of lanes,
+//     routes, states of sources, and reports about shifts, registries and the members of stores.
+//   - Between processes: members state their level, and agents the id of their run; load reports; the leader's events; signed tasks
+//     for keepers; relays tell sidecars where the members of stores are.
+//
+// Level 5 adds:
+//   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
+//     Registries. Every command may name its actor.
+//   - metadata.ownerReferences take effect when an owner is deleted.
 //
 // All new features of a release have the same, next level.
 package level
 
 const (
 	// Known is the highest level that this build knows.
-	Known uint32 = 4
+	Known uint32 = 5
 	// Unstated is the level of an agent or a relay that doesn't state one. Builds that know a higher level state it.
 	Unstated uint32 = 3
 )
