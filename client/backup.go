@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
+
+	"pentad.dev/pentad/crds/answers"
 )
 
 // stallsAfter is the longest time without data after a backup has begun.
@@ -78,12 +80,7 @@ func (s streaming) Close() error {
 }
 
 // Reconciliation is what a restored estate waits for.
-type Reconciliation struct {
-	// Waiting are sentences that say what the estate waits for, and what an operator can do. Empty: it waits for nothing.
-	Waiting []string `json:"waiting"`
-	// Details are the last reports of agents about the stores that the estate waits for, or that a report is missing.
-	Details []string `json:"details,omitempty"`
-}
+type Reconciliation = answers.Reconciliation
 
 // Reconciliation returns the answer of the first server that responds. Its knowledge of other processes may be a moment old.
 func (c *Client) Reconciliation(ctx context.Context) (*Reconciliation, error) {

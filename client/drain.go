@@ -11,19 +11,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
 // DrainOutlook describes what happens to the traffic of centers when they are drained, according to the first server that responds.
-type DrainOutlook struct {
-	Centers []string `json:"centers"`
-	// Moved is the number of plain services in these centers that also run elsewhere, so that their traffic leaves.
-	Moved int `json:"moved"`
-	// Services are the services that stay in use there, each with the reason.
-	Services []string `json:"services,omitempty"`
-	// Units are the units and stores that stay there until a Switchover moves them.
-	Units []string `json:"units,omitempty"`
-}
+type DrainOutlook = answers.DrainOutlook
 
 // DrainOutlook returns what would happen if centers were drained. It changes nothing.
 func (c *Client) DrainOutlook(ctx context.Context, centers ...string) (*DrainOutlook, error) {

@@ -1,5 +1,5 @@
-// Package answers has what the API's pages under /v1 return: where services are, as the server that answers knows it. What operators
-// declare is in package v1alpha1.
+// Package answers has the JSON responses of the API's endpoints under /v1 and /pentad, such as where services are and which servers
+// vote. The servers and the client share these types. What operators declare is in package v1alpha1.
 package answers
 
 import "time"

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/backup"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent"
@@ -155,12 +156,7 @@ func MayBeLost(t consensus.Tail) []string {
 }
 
 // Reconciliation lists what a restored estate waits for, as served by the API's page /pentad/reconciliation.
-type Reconciliation struct {
-	// Waiting has one sentence for each item. It is empty when nothing is left to reconcile.
-	Waiting []string `json:"waiting"`
-	// Details has the agents' reports about the stores in Waiting, or says that there is none.
-	Details []string `json:"details,omitempty"`
-}
+type Reconciliation = answers.Reconciliation
 
 // reconciliationPage answers from this server's replica and its feeds.
 func (s *operators) reconciliationPage(w http.ResponseWriter, _ *http.Request) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/federation/identity/join"
@@ -18,29 +19,10 @@ import (
 )
 
 // Invitation allows one agent or relay to join, as returned by the API's pages under /pentad/invitations.
-type Invitation struct {
-	// Token is the file to join with. It is shown only once.
-	Token    string    `json:"token"`
-	Name     string    `json:"name"`
-	Identity string    `json:"identity"`
-	Expires  time.Time `json:"expires"`
-}
+type Invitation = answers.Invitation
 
 // IdentityState is what the estate knows about the certificates of an identity, as served by the API's page /pentad/identities.
-type IdentityState struct {
-	Identity string `json:"identity"`
-	// Serial is the serial number of the last certificate that a server signed, and Expires its end.
-	Serial  string     `json:"serial,omitempty"`
-	Expires *time.Time `json:"expires,omitempty"`
-	// Valid: the identity has a certificate that has neither expired nor been revoked.
-	Valid bool `json:"valid,omitempty"`
-	// Invited is when the last unused token expires.
-	Invited *time.Time `json:"invited,omitempty"`
-	// Revoked is when the identity was revoked, By who did it, and Reason why. Certificates that were signed later are valid.
-	Revoked *time.Time `json:"revoked,omitempty"`
-	By      string     `json:"by,omitempty"`
-	Reason  string     `json:"reason,omitempty"`
-}
+type IdentityState = answers.Identity
 
 // identityPages adds the pages about identities.
 func (s *operators) identityPages(mux *http.ServeMux) {

@@ -11,39 +11,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/process"
 )
 
 // Member is a server, as served by the API's page /pentad/servers.
-type Member struct {
-	Name string `json:"name"`
-	process.Place
-	// Role is voter, replica or none, from Raft's configuration. Wanted is what operators want it to be.
-	Role   string `json:"role"`
-	Wanted string `json:"wanted"`
-	Leader bool   `json:"leader"`
-	// Heard is the time since the leader last heard the server. If negative, the leader has not heard it during its
-	// term, which has lasted that long.
-	Heard time.Duration `json:"heard"`
-	// Behind is the number of log entries that the server lacks.
-	Behind  uint64 `json:"behind"`
-	Level   uint32 `json:"level"`
-	Version string `json:"version"`
-	Folder  string `json:"folder"`
-	Raft    string `json:"raft"`
-	GRPC    string `json:"grpc"`
-	API     string `json:"api"`
-}
+type Member = answers.Member
 
 // Members is the API's page /pentad/servers.
-type Members struct {
-	// Level is the highest level of the commands in the log.
-	Level   uint32   `json:"level"`
-	Cluster string   `json:"cluster"`
-	Members []Member `json:"members"`
-}
+type Members = answers.Members
 
 // memberPages adds the pages about servers and tokens.
 func (s *operators) memberPages(mux *http.ServeMux) {
@@ -84,7 +61,7 @@ func memberOf(m *intentpb.MemberState) Member {
 		wanted = "voter"
 	}
 	return Member{
-		Name: r.GetName(), Place: process.Place{Region: r.GetRegion(), Center: r.GetCenter()}, Role: role, Wanted: wanted,
+		Name: r.GetName(), Region: r.GetRegion(), Center: r.GetCenter(), Role: role, Wanted: wanted,
 		Leader: m.GetLeads(), Heard: time.Duration(m.GetHeardMs()) * time.Millisecond, Behind: m.GetBehind(), Level: r.GetLevel(),
 		Version: r.GetVersion(), Folder: r.GetFolder(), Raft: r.GetRaft(), GRPC: r.GetGrpc(), API: r.GetApi(),
 	}

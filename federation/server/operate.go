@@ -31,17 +31,7 @@ type Leadership struct {
 }
 
 // Explanation says what a switchover waits for, as served by the API's page /pentad/switchovers/NAME.
-type Explanation struct {
-	// Waiting says what the switchover waits for, and what an operator can do.
-	Waiting string `json:"waiting"`
-	// Details has the reports of each relay and store member that it waits for, or says that there is none.
-	Details []string `json:"details,omitempty"`
-	// Steps has the steps of a switchover that has not begun, as they would go now.
-	Steps []Step `json:"steps,omitempty"`
-	// Precheck has the checks of the plan's stores that have keepers, until the switchover begins. From then on, Moves has their measurements.
-	Precheck []answers.StorePrecheck `json:"precheck,omitempty"`
-	Moves    []answers.StoreMove     `json:"moves,omitempty"`
-}
+type Explanation = answers.Explanation
 
 // operators serves the API's pages for operators, beside the API's objects.
 type operators struct{ *Core }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/controller"
 	"pentad.dev/pentad/federation/intent/intentpb"
@@ -12,15 +13,7 @@ import (
 )
 
 // Step is one step of a switchover that has not begun, as it would go now.
-type Step struct {
-	Phase string `json:"phase"`
-	// Does says what happens in the step.
-	Does string `json:"does"`
-	// Problems lists what would delay the step or make it fail. Empty: every check passes.
-	Problems []string `json:"problems,omitempty"`
-	// Takes is the expected time of the step.
-	Takes string `json:"takes"`
-}
+type Step = answers.SwitchoverStep
 
 // answersWithin is how recently a relay must have asked for permits, or an agent must have been heard, to be expected
 // to answer soon.

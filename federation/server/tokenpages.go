@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 )
@@ -22,17 +23,7 @@ const (
 )
 
 // Token is a token that was created, as served by the API's page /pentad/tokens.
-type Token struct {
-	// Token is the secret. It is only shown to its creator, once.
-	Token   string    `json:"token,omitempty"`
-	Name    string    `json:"name"`
-	Expires time.Time `json:"expires"`
-	Creator string    `json:"creator,omitempty"`
-	// Server is the server that joined with the token. Empty: the token is unused.
-	Server string `json:"server,omitempty"`
-	// Revoked: no server can join with the token any more.
-	Revoked bool `json:"revoked,omitempty"`
-}
+type Token = answers.Token
 
 // tokens returns the current state of all tokens.
 func (s *operators) tokens(ctx context.Context) ([]*intentpb.Token, error) {

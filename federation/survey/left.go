@@ -4,18 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"pentad.dev/pentad/crds/answers"
 )
 
 // Left describes what stays in centers that are drained, or that would be.
-type Left struct {
-	Centers []string `json:"centers"`
-	// Moved is the number of plain services in these centers whose calls go elsewhere.
-	Moved int `json:"moved"`
-	// Services holds the services that stay, with the reason: callers find no healthy endpoint elsewhere.
-	Services []string `json:"services,omitempty"`
-	// Units holds the units and stores that stay, because only a Switchover moves them.
-	Units []string `json:"units,omitempty"`
-}
+type Left = answers.DrainOutlook
 
 // Left returns what would stay in some centers if all of them were drained. They must be among the centers given to
 // New.
