@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http/httptrace"
 	"net/url"
@@ -15,6 +14,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/rest"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // ErrOutcomeUnknown means that a Create, Update or Delete may or may not have been applied: the connection broke after the request
@@ -96,7 +97,7 @@ func (e ending) Stop() {
 
 // rounds calls ask for all endpoints in turn, with growing pauses between rounds, until ask returns a final result or ctx ends.
 func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err error)) error {
-	pause := firstPause
+	retry := backoff.Backoff{First: firstPause, Longest: longestPause}
 	var last error
 	worth := 0
 	for {
@@ -117,12 +118,9 @@ func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err
 				return noServer(ctx, last)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, backoff.Jitter(retry.Next(), 0.5, 1)) {
 			return noServer(ctx, last)
-		case <-time.After(pause/2 + rand.N(pause/2)):
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 

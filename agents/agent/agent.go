@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,6 +22,7 @@ import (
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/planted"
 )
 
@@ -269,7 +269,7 @@ func (a *Agent) beginReports() error {
 
 // read runs a source until ctx ends. If the source returns, read runs it again after a pause.
 func (a *Agent) read(ctx context.Context, r *running) {
-	pause := firstPause
+	retry := backoff.Backoff{First: firstPause, Longest: lastPause}
 	for {
 		began := time.Now()
 		if a.broken.beginEmpty.Active() {
@@ -282,20 +282,18 @@ func (a *Agent) read(ctx context.Context, r *running) {
 			return
 		}
 		if time.Since(began) > lastPause {
-			pause = firstPause
+			retry.Reset()
 		}
+		pause := retry.Next()
 		if err == nil {
 			err = errors.New("it returned without an error")
 		}
 		err = fmt.Errorf("the source stopped: %w; its last content stays in force, and it starts again in %s", err, pause)
 		a.cfg.Log.Error("the source stopped", "cluster", a.cfg.Cluster, "source", r.name, "error", err)
 		r.report.ended(err)
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, backoff.Jitter(pause, 0.8, 1.2)) {
 			return
-		case <-time.After(time.Duration(float64(pause) * (0.8 + 0.4*rand.Float64()))):
 		}
-		pause = min(2*pause, lastPause)
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/remote"
+	"pentad.dev/pentad/process/backoff"
 )
 
 const (
@@ -147,6 +147,7 @@ func (s *session) request(ctx context.Context, kind, token string, body object) 
 	if err != nil {
 		return nil, err
 	}
+	retry := backoff.Backoff{First: 20 * time.Millisecond, Longest: 2 * time.Second}
 	for attempt := 1; ; attempt++ {
 		m, err := s.invoke(ctx, &payload{kind: kind, token: token, body: text})
 		switch {
@@ -162,10 +163,8 @@ func (s *session) request(ctx context.Context, kind, token string, body object) 
 		default:
 			return nil, &refusal{address: s.grpcAddress, request: kind, code: m.ErrorCode, text: m.Message}
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, backoff.Jitter(retry.Next(), 1, 1.5)) {
 			return nil, s.lost(ctx.Err())
-		case <-time.After(wait.Jitter(10*time.Millisecond<<attempt, 0.5)):
 		}
 	}
 }

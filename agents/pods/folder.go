@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/backoff"
 )
 
 // Where a pod finds the agent and its own files, unless it says otherwise.
@@ -48,7 +49,7 @@ func (f Folder) Files() identity.Files {
 // Keep gets a certificate, and each later one when it is due, until ctx is done. It calls report after each attempt, with the time until
 // the next one if it failed. With once, Keep returns after the first certificate, or if the agent refuses one.
 func (f Folder) Keep(ctx context.Context, once bool, report func(err error, next time.Duration)) error {
-	pause := retryLeast
+	retry := backoff.Backoff{First: retryLeast, Longest: retryMost}
 	for {
 		due, err := f.Renew(ctx)
 		switch {
@@ -57,18 +58,17 @@ func (f Folder) Keep(ctx context.Context, once bool, report func(err error, next
 		case errors.Is(err, join.ErrRefused) && once:
 			return err
 		}
-		wait := pause
-		if pause = min(2*pause, retryMost); err == nil {
-			wait, pause = time.Until(due), retryLeast
+		wait := retry.Next()
+		if err == nil {
+			wait = time.Until(due)
+			retry.Reset()
 		}
 		report(err, wait)
 		if err == nil && once {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, wait) {
 			return ctx.Err()
-		case <-time.After(wait):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -191,7 +192,8 @@ func TestAHardFailureIsCheckedAgainSoon(t *testing.T) {
 			t.Errorf("pause %d after refusals is %s, want %dms", i, got, want)
 		}
 	}
-	for _, err := range []error{refused, refused, nil, errors.New("slow")} {
+	// The pause stays long, however long the process is down.
+	for _, err := range append(slices.Repeat([]error{refused}, 100), nil, errors.New("slow")) {
 		if got := j.pause(err); got < 900*time.Millisecond || got > 1100*time.Millisecond {
 			t.Errorf("pause after %v is %s, want the interval", err, got)
 		}

@@ -3,8 +3,9 @@ package vm
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"time"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // quickest is the first pause after a hard failure. The pause doubles, up to the interval of the check.
@@ -87,8 +88,8 @@ type judge struct {
 	healthy  bool
 	// against counts how many results in a row contradicted the verdict.
 	against int
-	// quick is the next pause after a hard failure.
-	quick time.Duration
+	// hardFailures counts the hard failures in a row.
+	hardFailures int
 }
 
 // add adds one result, and reports whether the verdict must be sent.
@@ -118,12 +119,11 @@ func (j *judge) add(err error) bool {
 // pause returns the time until the next check. After a hard failure it is short, and then doubles. So the death of a process is
 // known within some tens of milliseconds, whatever the interval is, and a process that comes back soon is found soon.
 func (j *judge) pause(err error) time.Duration {
-	interval := time.Duration(float64(j.check.Interval) * (0.9 + 0.2*rand.Float64()))
+	interval := backoff.Jitter(j.check.Interval, 0.9, 1.1)
 	if !hard(err) && !isShortage(err) {
-		j.quick = quickest
+		j.hardFailures = 0
 		return interval
 	}
-	pause := max(j.quick, quickest)
-	j.quick = 2 * pause
-	return min(pause, interval)
+	j.hardFailures++
+	return backoff.After(j.hardFailures-1, quickest, interval)
 }

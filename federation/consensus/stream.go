@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // checkServerTLS returns an error unless the listener's configuration requires client certificates. Every accepted
@@ -70,22 +72,20 @@ func newStream(cfg *Config, p parties, called func(string, error), logger hclog.
 // acceptAll runs each handshake in its own goroutine, so that a caller that does not answer delays no other.
 func (s *stream) acceptAll() {
 	slots := make(chan struct{}, maxHandshakes)
-	for delay := time.Duration(0); ; {
+	retry := backoff.Backoff{First: 5 * time.Millisecond, Longest: time.Second}
+	for {
 		conn, err := s.listener.Accept()
 		if err != nil {
 			if s.ctx.Err() != nil {
 				return
 			}
-			delay = min(max(2*delay, 5*time.Millisecond), time.Second)
 			s.logger.Error("cannot accept a connection", "error", err)
-			select {
-			case <-time.After(delay):
-				continue
-			case <-s.ctx.Done():
+			if !backoff.Sleep(s.ctx, retry.Next()) {
 				return
 			}
+			continue
 		}
-		delay = 0
+		retry.Reset()
 		host := hostOf(conn.RemoteAddr())
 		if !s.handshakes.begin(host) {
 			s.logger.Warn("refused a caller", "peer", host, "error", "too many connections from this host are still unauthenticated")

@@ -2,12 +2,12 @@ package feed
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"pentad.dev/pentad/federation/feed/feedpb"
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
 )
 
@@ -39,20 +39,18 @@ func (s *Service) RegisterAs(name string, r grpc.ServiceRegistrar) {
 	r.RegisterService(&desc, s)
 }
 
-// backOff computes the pauses between attempts to open a stream. They are short at first, and vary at random, so that
-// many processes don't reconnect at once.
-type backOff struct{ next time.Duration }
+// redial has the pauses between attempts to open a stream. They are short at first, and vary at random, so that many processes don't
+// reconnect at once.
+type redial struct{ pauses backoff.Backoff }
+
+func newRedial() *redial {
+	return &redial{backoff.Backoff{First: 10 * time.Millisecond, Longest: peering.RetryMost}}
+}
 
 // wait pauses before the next attempt. It returns early if ctx is done. lasted is how long the last stream was open.
-func (b *backOff) wait(ctx context.Context, lasted time.Duration) {
-	if lasted > 2*time.Second || b.next == 0 {
-		b.next = 10 * time.Millisecond
+func (r *redial) wait(ctx context.Context, lasted time.Duration) {
+	if lasted > 2*time.Second {
+		r.pauses.Reset()
 	}
-	pause := time.NewTimer(b.next/2 + rand.N(b.next))
-	defer pause.Stop()
-	b.next = min(2*b.next, peering.RetryMost)
-	select {
-	case <-ctx.Done():
-	case <-pause.C:
-	}
+	backoff.Sleep(ctx, backoff.Jitter(r.pauses.Next(), 0.5, 1.5))
 }

@@ -146,7 +146,7 @@ func (f *Follower) Run(ctx context.Context) error {
 
 // keep keeps a stream to a peer as long as it is needed.
 func (f *Follower) keep(ctx context.Context, p *followed) {
-	var retry backOff
+	retry := newRedial()
 	for f.awaitNeed(ctx, p) {
 		began := time.Now()
 		sctx, cancel := context.WithCancelCause(ctx)

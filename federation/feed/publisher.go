@@ -123,7 +123,7 @@ func (p *Publisher) watchAhead(ctx context.Context) {
 
 // keep keeps a stream to a peer as long as it is the peer's turn.
 func (p *Publisher) keep(ctx context.Context, peer *published) {
-	var retry backOff
+	retry := newRedial()
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := p.connect(ctx, peer)

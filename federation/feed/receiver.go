@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/feed/feedpb"
+	"pentad.dev/pentad/process/backoff"
 )
 
 // receiver is the receiving half of a stream. It only holds state and does no I/O. Its owner calls open, shut, handle
@@ -204,7 +205,7 @@ func (r *receiver) retry(in *incoming) {
 		r.openStream(in)
 		return
 	}
-	pause := min(10*time.Millisecond<<min(in.refusals, 10), 2*time.Second)
+	pause := backoff.After(in.refusals, 10*time.Millisecond, 2*time.Second)
 	in.waits = r.now() + pause/2 + time.Duration(r.jitter()*float64(pause))
 	r.waiting = append(r.waiting, in)
 }

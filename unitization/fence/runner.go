@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/planted"
 )
 
@@ -289,10 +290,7 @@ func (r *Runner) end(err error, now time.Duration) {
 		return
 	}
 	r.err = err
-	pause := r.cfg.Pause << min(r.failures, 20)
-	if pause <= 0 || pause > r.cfg.Longest {
-		pause = r.cfg.Longest
-	}
+	pause := backoff.After(r.failures, r.cfg.Pause, r.cfg.Longest)
 	if errors.Is(err, ErrLowerToken) {
 		pause = r.cfg.Longest // only a new order can succeed
 	}

@@ -2,11 +2,12 @@ package guard
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // The pauses between attempts.
@@ -20,7 +21,7 @@ type attempts struct {
 	client *Client
 	method string
 	begun  time.Time
-	pause  time.Duration
+	pauses backoff.Backoff
 	// cell is the cell that the next attempt is sent to. If it is empty, routing chooses one.
 	cell string
 	// readdressed says that the call was already sent to the cell in a refusal without a pause. That happens only once.
@@ -31,7 +32,7 @@ type attempts struct {
 
 func (c *Client) attempts(method string) *attempts {
 	c.count.calls.Add(1)
-	return &attempts{client: c, method: method, begun: time.Now(), pause: pauseLeast}
+	return &attempts{client: c, method: method, begun: time.Now(), pauses: backoff.Backoff{First: pauseLeast, Longest: pauseMost}}
 }
 
 // again reports whether to repeat the call after err, and returns when the time for that has come. Only refusals are repeated: a
@@ -79,8 +80,7 @@ func (a *attempts) giveUp(r *Refusal) bool {
 
 // wait pauses. It returns false if Patience or the deadline would end before.
 func (a *attempts) wait(ctx context.Context) bool {
-	pause := a.pause/2 + rand.N(a.pause/2+1)
-	a.pause = min(a.pause*2, pauseMost)
+	pause := backoff.Jitter(a.pauses.Next(), 0.5, 1)
 	until := time.Now().Add(pause)
 	if until.Sub(a.begun) > a.client.cfg.Patience {
 		return false
@@ -88,14 +88,7 @@ func (a *attempts) wait(ctx context.Context) bool {
 	if deadline, ok := ctx.Deadline(); ok && !until.Before(deadline) {
 		return false
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return backoff.Sleep(ctx, pause)
 }
 
 func (a *attempts) tell(kind Kind, r *Refusal) {

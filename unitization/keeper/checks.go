@@ -56,7 +56,7 @@ func (m *member) inspectOnce(ctx context.Context) {
 		m.evidence, m.inspected = evidence, time.Now()
 		if astray && m.era == era && m.core.holds && m.core.task.Action() == fence.Follow {
 			// The delay keeps a check that Follow can't repair from causing a loop.
-			m.core.holds, m.retry.next = false, time.Now().Add(m.retry.longest)
+			m.core.holds, m.retry.next = false, time.Now().Add(m.retry.pauses.Longest)
 		}
 	})
 }

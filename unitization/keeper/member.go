@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 	"pentad.dev/pentad/unitization/keeper/link"
@@ -63,7 +64,7 @@ type member struct {
 	failure error
 	state   fence.State
 	// retry, restart and resave delay the next attempt at the step, at starting the server, and at writing the mark.
-	retry, restart, resave backoff
+	retry, restart, resave schedule
 	// down says why the server doesn't run, or why the driver has not accepted the database.
 	down error
 	// pause is the search for the Pause of the last opening.
@@ -102,9 +103,9 @@ func newMember(p parts) (_ *member, err error) {
 		permits: p.permits, journal: p.journal, lock: p.lock, resolved: p.resolved, agent: p.agent, log: p.log, metrics: p.metrics,
 		wake: make(chan struct{}, 1), inspectNow: make(chan struct{}, 1), changed: make(chan struct{}), roleChanged: make(chan struct{}),
 		core: p.core, stored: p.core.mark, role: link.Role{Token: p.core.mark.Order.Token},
-		retry:   backoff{first: 50 * time.Millisecond, longest: time.Second},
-		restart: backoff{first: 100 * time.Millisecond, longest: 5 * time.Second},
-		resave:  backoff{first: time.Second, longest: 5 * time.Second},
+		retry:   schedule{pauses: backoff.Backoff{First: 50 * time.Millisecond, Longest: time.Second}},
+		restart: schedule{pauses: backoff.Backoff{First: 100 * time.Millisecond, Longest: 5 * time.Second}},
+		resave:  schedule{pauses: backoff.Backoff{First: time.Second, Longest: 5 * time.Second}},
 	}
 	site := fence.Site{Store: p.core.store, Member: p.core.self, Log: p.log}
 	if m.core.runsServer = p.fuse != nil; m.core.runsServer {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -18,19 +19,18 @@ const (
 	pauseEvery = 500 * time.Millisecond
 )
 
-// backoff delays the next attempt, twice as long after each failure.
-type backoff struct {
-	first, longest time.Duration
-	delay          time.Duration
-	next           time.Time
+// schedule says when a job that failed is due again.
+type schedule struct {
+	pauses backoff.Backoff
+	next   time.Time
 }
 
-func (b *backoff) failed(now time.Time) {
-	b.delay = min(max(2*b.delay, b.first), b.longest)
-	b.next = now.Add(b.delay)
-}
+func (s *schedule) failed(now time.Time) { s.next = now.Add(s.pauses.Next()) }
 
-func (b *backoff) reset() { b.delay, b.next = 0, time.Time{} }
+func (s *schedule) reset() {
+	s.pauses.Reset()
+	s.next = time.Time{}
+}
 
 // pauseSearch says for which order the keeper searches the Pause, how often it may still try, and when.
 type pauseSearch struct {

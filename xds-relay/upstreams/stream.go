@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/xds-relay/serve"
 )
 
@@ -25,7 +25,8 @@ var errResubscribe = errors.New("the subscription loses names, or becomes a wild
 
 // follow keeps a stream to the upstream open until ctx ends.
 func (k *key) follow(ctx context.Context) {
-	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
+	retry := backoff.Backoff{First: retryFirst, Longest: retryMost}
+	for {
 		began := time.Now()
 		err := k.exchange(ctx)
 		if ctx.Err() != nil {
@@ -35,12 +36,10 @@ func (k *key) follow(ctx context.Context) {
 			k.setLink(err)
 		}
 		if time.Since(began) > retryMost {
-			pause = retryFirst
+			retry.Reset()
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, backoff.Jitter(retry.Next(), 0.5, 1)) {
 			return
-		case <-time.After(pause/2 + rand.N(pause/2)):
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/agents/registry/writer"
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process/backoff"
 )
 
 // The names of the agent in a Scene.
@@ -163,12 +164,13 @@ func (s *Scene) Eventually(check func() error) {
 
 func poll(patience time.Duration, check func() error) error {
 	deadline := time.Now().Add(patience)
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	retry := backoff.Backoff{First: time.Millisecond, Longest: 50 * time.Millisecond}
+	for {
 		late := time.Now().After(deadline)
 		if err := check(); err == nil || late {
 			return err
 		}
-		time.Sleep(pause)
+		time.Sleep(retry.Next())
 	}
 }
 

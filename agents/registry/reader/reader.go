@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/agents/vm"
+	"pentad.dev/pentad/process/backoff"
 )
 
 // Reader is the source of one Registry. Its methods may be called at the same time, but only one Run may be active.
@@ -196,5 +196,5 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// jitter returns between half of a pause and one and a half, so that many agents don't retry at once (rule 16).
-func jitter(pause time.Duration) time.Duration { return pause/2 + rand.N(max(pause, 1)) }
+// jitter returns between half of a pause and one and a half, so that many agents don't retry at once (REG-16).
+func jitter(pause time.Duration) time.Duration { return backoff.Jitter(pause, 0.5, 1.5) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/agents/registry"
+	"pentad.dev/pentad/process/backoff"
 )
 
 const (
@@ -54,8 +55,8 @@ type doubt struct {
 	// since says when the doubt about each endpoint began.
 	since map[netip.AddrPort]time.Time
 	// due is the time of the next question. It is zero while a question is under way.
-	due   time.Time
-	pause time.Duration
+	due    time.Time
+	pauses backoff.Backoff
 }
 
 // question asks the registry for the instances of a service.
@@ -149,9 +150,10 @@ func (c *core) removeFrom(s *service, confirm bool, now time.Time) (unconfirmed 
 func (c *core) addDoubt(s *service, at netip.AddrPort, now time.Time) {
 	d := c.doubts[s]
 	if d == nil {
-		d = &doubt{since: map[netip.AddrPort]time.Time{}, pause: c.pace.Of(confirmAfter)}
+		d = &doubt{since: map[netip.AddrPort]time.Time{}}
+		d.pauses = backoff.Backoff{First: c.pace.Of(confirmAfter), Longest: c.pace.Of(confirmAtLeastEvery)}
 		c.doubts[s] = d
-		c.schedule(d, now.Add(d.pause))
+		c.schedule(d, now.Add(d.pauses.Next()))
 	}
 	if !d.doubts(at) {
 		d.since[at] = now
@@ -223,12 +225,11 @@ func (c *core) answer(q question, instances []registry.Instance, err error, now 
 		agreed = c.confirm(s, q, instances)
 	}
 	if agreed {
-		d.pause = c.pace.Of(confirmAfter)
-		c.schedule(d, now.Add(d.pause)) // for the endpoints that went missing later
+		d.pauses.Reset()
+		c.schedule(d, now.Add(d.pauses.Next())) // for the endpoints that went missing later
 		return
 	}
-	d.pause = min(2*d.pause, c.pace.Of(confirmAtLeastEvery))
-	c.schedule(d, now.Add(c.jitter(d.pause)))
+	c.schedule(d, now.Add(c.jitter(d.pauses.Next())))
 }
 
 // confirm marks the endpoints that an answer lacks. It returns false if the answer still has a doubted endpoint.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/agents/registry"
+	"pentad.dev/pentad/process/backoff"
 )
 
 const (
@@ -52,7 +53,8 @@ func (r *run) promote() {
 // keep opens the client of a session, and watches the registry again and again until the session ends.
 func (r *run) keep(s *session) {
 	var client registry.Client
-	for pause := r.cfg.Pace.Of(shortestPause); s.ctx.Err() == nil; pause = min(2*pause, r.cfg.Pace.Of(longestPause)) {
+	retry := backoff.Backoff{First: r.cfg.Pace.Of(shortestPause), Longest: r.cfg.Pace.Of(longestPause)}
+	for s.ctx.Err() == nil {
 		began := time.Now()
 		err := registry.Guard(func() error {
 			if client == nil {
@@ -68,13 +70,10 @@ func (r *run) keep(s *session) {
 			break
 		}
 		r.change(func() { s.failed, s.problem = err, nil })
-		if time.Since(began) >= r.cfg.Pace.Of(longestPause) {
-			pause = r.cfg.Pace.Of(shortestPause)
+		if time.Since(began) >= retry.Longest {
+			retry.Reset()
 		}
-		select {
-		case <-s.ctx.Done():
-		case <-time.After(jitter(pause)):
-		}
+		backoff.Sleep(s.ctx, jitter(retry.Next()))
 	}
 	if client != nil {
 		_ = registry.Guard(func() error { client.Close(); return nil })

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/source"
+	"pentad.dev/pentad/process/backoff"
 )
 
 const (
@@ -257,8 +257,8 @@ func (c *core) lose(now time.Time, err error) {
 	c.err = err
 	c.listAgain(now)
 	if !now.Before(c.retryAt) {
-		pause := c.cfg.Pace.Of(min(firstRetry<<min(c.losses, 10), lastRetry))
-		c.retryAt = now.Add(pause/2 + rand.N(pause/2+1))
+		pause := c.cfg.Pace.Of(backoff.After(c.losses, firstRetry, lastRetry))
+		c.retryAt = now.Add(backoff.Jitter(pause, 0.5, 1))
 		c.losses++
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // Kubernetes waits ten times as long before it restarts a container: tests have less patience.
@@ -51,7 +53,7 @@ type refusal struct {
 
 // run starts the process, and starts it again as the policy says. It returns the last exit status.
 func (c *container) run(policy corev1.RestartPolicy) int {
-	backoff := firstBackoff
+	retry := backoff.Backoff{First: firstBackoff, Longest: maxBackoff}
 	for {
 		began := time.Now()
 		code, err := c.once()
@@ -71,17 +73,17 @@ func (c *container) run(policy corev1.RestartPolicy) int {
 			return code
 		}
 		if time.Since(began) > maxBackoff {
-			backoff = firstBackoff
+			retry.Reset()
 		}
+		pause := retry.Next()
 		c.update(func() {
 			c.last = c.state
-			c.state = waiting("CrashLoopBackOff", fmt.Errorf("back-off %s restarting failed container", backoff))
+			c.state = waiting("CrashLoopBackOff", fmt.Errorf("back-off %s restarting failed container", pause))
 		})
-		if !sleep(c.pod.ctx, backoff) {
+		if !sleep(c.pod.ctx, pause) {
 			c.update(func() { c.state, c.over = c.last, true })
 			return code
 		}
-		backoff = min(2*backoff, maxBackoff)
 		c.update(func() { c.restarts++ })
 	}
 }

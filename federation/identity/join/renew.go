@@ -16,6 +16,7 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/identitypb"
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
 )
 
@@ -89,11 +90,12 @@ func (r *Renewal) Run(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
-	cert, due, retry := (*x509.Certificate)(nil), time.Time{}, leastRetry
+	cert, due := (*x509.Certificate)(nil), time.Time{}
+	retry := backoff.Backoff{First: leastRetry, Longest: mostRetry}
 	for {
 		if now := r.source.Certificate(); now != cert {
-			cert, retry = now, leastRetry
-			due = DueAt(cert, rand.Float64())
+			cert, due = now, DueAt(now, rand.Float64())
+			retry.Reset()
 		}
 		pause := min(time.Until(due), longestSleep)
 		if pause <= 0 {
@@ -103,13 +105,10 @@ func (r *Renewal) Run(ctx context.Context) error {
 				continue
 			}
 			left := time.Until(cert.NotAfter)
-			pause = min(retry, mostRetry, max(left/10, leastRetry))
-			retry *= 2
+			pause = min(retry.Next(), max(left/10, leastRetry))
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // Client is one connection of an application to one member.
@@ -97,7 +99,7 @@ func (s *Store) Load() (stop func()) {
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				s.writeUntilBroken(ctx, node)
-				sleep(ctx, betweenConnects)
+				backoff.Sleep(ctx, betweenConnects)
 			}
 		})
 	}
@@ -113,7 +115,7 @@ func (s *Store) writeUntilBroken(ctx context.Context, node *Node) {
 		return
 	}
 	defer client.Close()
-	for refused := 0; ctx.Err() == nil; sleep(ctx, betweenWrites) {
+	for refused := 0; ctx.Err() == nil; backoff.Sleep(ctx, betweenWrites) {
 		if s.Oracle.Write(ctx, node.Name, client) == nil {
 			refused = 0
 		} else if refused++; refused%8 == 1 || refused == 2 {
@@ -177,12 +179,5 @@ func (s *Store) AwaitCopies(primary string) {
 			}
 			return nil
 		})
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

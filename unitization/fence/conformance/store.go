@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -308,7 +309,8 @@ func retry(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var last error
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
+	pauses := backoff.Backoff{First: 5 * time.Millisecond, Longest: 500 * time.Millisecond}
+	for {
 		err := try(ctx)
 		if err == nil {
 			return nil
@@ -316,6 +318,6 @@ func retry(ctx context.Context, try func(context.Context) error) error {
 			return errors.Join(last, err)
 		}
 		last = err
-		sleep(ctx, pause)
+		backoff.Sleep(ctx, pauses.Next())
 	}
 }

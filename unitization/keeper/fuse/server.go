@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"pentad.dev/pentad/process/backoff"
 )
 
 // server is one run of a server, as the keeper sees it.
@@ -57,7 +59,9 @@ func (s *server) wait() (reason error) {
 
 // verify is Fuse.Verify for this server. It halts a server that fails the check.
 func (s *server) verify(ctx context.Context) error {
-	for delay := 10 * time.Millisecond; ; delay = min(2*delay, time.Second) {
+	retry := backoff.Backoff{First: 10 * time.Millisecond, Longest: time.Second}
+	for {
+		delay := retry.Next()
 		// The search for children reads all of /proc. Most servers listen before it would begin.
 		listens, err := checkProcess(s.Args[0], s.pid, s.Lock, delay > 200*time.Millisecond)
 		if err != nil {

@@ -5,12 +5,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
 	"pentad.dev/pentad/unitization/permit"
 )
@@ -67,7 +67,7 @@ var errAllTried = errors.New("no peer answers")
 // chooser chooses the peer to try next: the most preferred one that has not failed since the last pause.
 type chooser struct {
 	failed []bool
-	pause  time.Duration
+	pauses backoff.Backoff
 }
 
 func newChooser(peers int) *chooser { return &chooser{failed: make([]bool, peers)} }
@@ -86,14 +86,9 @@ func (c *chooser) next() (int, error) {
 // pause.
 func (c *chooser) rest(ctx context.Context, least time.Duration) {
 	clear(c.failed)
-	c.pause = max(min(2*c.pause, peering.RetryMost), 20*time.Millisecond, least)
-	pause := time.NewTimer(c.pause/2 + rand.N(c.pause/2))
-	defer pause.Stop()
-	select {
-	case <-ctx.Done():
-	case <-pause.C:
-	}
+	c.pauses.First, c.pauses.Longest = max(20*time.Millisecond, least), max(peering.RetryMost, least)
+	backoff.Sleep(ctx, backoff.Jitter(c.pauses.Next(), 0.5, 1))
 }
 
 // worked resets the pause to the shortest one.
-func (c *chooser) worked() { c.pause = 0 }
+func (c *chooser) worked() { c.pauses.Reset() }
