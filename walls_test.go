@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -92,7 +93,7 @@ var heavy = map[string][]string{
 	"k8s.io/apiserver":                        {"federation/apiserver"},
 	"k8s.io/client-go":                        {"federation/apiserver", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
 	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
-	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "xds-relay/authz", "sidecar", "dev/drill"},
+	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill"},
 	"github.com/miekg/dns":                    {"agents/dns"},
 	"github.com/spiffe/go-spiffe":             {"federation/identity"},
 	"github.com/prometheus/client_golang":     nil, // every package may have metrics
@@ -210,6 +211,28 @@ func TestImportWallsHold(t *testing.T) {
 	}
 	if files < 10 {
 		t.Fatalf("only %d files read", files)
+	}
+}
+
+// A name that matches no directory would allow or forbid nothing, and nobody would notice.
+func TestWallsNameDirectoriesThatExist(t *testing.T) {
+	names := slices.AppendSeq(slices.Clone(shells), maps.Keys(pure))
+	for _, w := range walls {
+		names = append(append(names, w.folder), w.may...)
+	}
+	for folder, forbidden := range never {
+		names = append(append(names, folder), forbidden...)
+	}
+	for dependency, folders := range heavy {
+		names = append(names, folders...)
+		if ours, ok := strings.CutPrefix(dependency, module); ok {
+			names = append(names, ours)
+		}
+	}
+	for _, name := range names {
+		if info, err := os.Stat(name); err != nil || !info.IsDir() {
+			t.Errorf("walls_test.go names %s, which is not a directory: correct the name or remove it", name)
+		}
 	}
 }
 
