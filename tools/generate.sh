@@ -17,3 +17,5 @@ apimachinery=k8s.io/apimachinery/pkg
 	--report-filename /dev/null --go-header-file /dev/null \
 	./crds/v1alpha1 $apimachinery/apis/meta/v1 $apimachinery/runtime $apimachinery/version \
 	k8s.io/api/authentication/v1 k8s.io/api/authorization/v1
+
+go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
