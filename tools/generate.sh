@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 
 mapfile -t protos < <(git ls-files --cached --others --exclude-standard '*.proto' | sort)
 # go tool would ignore the build flags in GOFLAGS, and compile everything again.
-(cd tools && go build -o ../.bin/ ./protogen tool)
+(cd tools && go build -o ../.bin/ ./protogen ./metricsgen tool)
 PATH=$PWD/.bin:$PATH protogen "${protos[@]}"
 
 apimachinery=k8s.io/apimachinery/pkg
@@ -19,3 +19,5 @@ apimachinery=k8s.io/apimachinery/pkg
 	k8s.io/api/authentication/v1 k8s.io/api/authorization/v1
 
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
+mapfile -t measured < <(git grep -l --untracked '"github.com/prometheus/client_golang/' -- '*.go' ':!*_test.go')
+.bin/metricsgen "${measured[@]}" >docs/reference/metrics.md
