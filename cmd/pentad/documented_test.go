@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -13,6 +14,8 @@ import (
 
 	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/agents/dns"
+	"pentad.dev/pentad/agents/queries"
+	"pentad.dev/pentad/agents/registries"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/sidecar"
@@ -25,26 +28,29 @@ import (
 	"pentad.dev/pentad/xds-relay/upstreams"
 )
 
-// pages returns the pages that document the configurations of processes.
-func pages(t *testing.T) string {
+const docs = "../../docs"
+
+// guides returns the text of all guides.
+func guides(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, name := range []string{
-		"run/install.md", "connect/data-planes.md", "connect/upstreams.md", "connect/dns.md", "connect/http.md",
-		"connect/stores/keeper.md", "connect/stores/postgres.md", "connect/stores/mariadb.md", "connect/stores/etcd.md", "connect/stores/patroni.md",
-	} {
-		page, err := os.ReadFile(filepath.Join("..", "..", "docs", "guides", name))
-		if err != nil {
-			t.Fatal(err)
+	err := filepath.WalkDir(filepath.Join(docs, "guides"), func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".md" {
+			return err
 		}
+		page, err := os.ReadFile(path)
 		all.Write(page)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return all.String()
 }
 
-// TestDocumentedConfigurationsAreTaken reads the configurations in the pages as the processes do.
+// TestDocumentedConfigurationsAreTaken reads the configurations in the guides as the processes do.
 func TestDocumentedConfigurationsAreTaken(t *testing.T) {
-	page := pages(t)
+	page := guides(t)
 	for begin, config := range map[string]process.Validator{
 		"name: hz-a ": &server.Config{}, "# relay.yaml": &relay.Config{}, "# agent.yaml": &agents.Config{}, "# sidecar.yaml": &sidecar.Config{},
 		"# dns.yaml": &dns.Config{}, "# keeper.yaml": &keeper.Config{},
@@ -52,42 +58,47 @@ func TestDocumentedConfigurationsAreTaken(t *testing.T) {
 			upstreams.Servers `json:"upstreams"`
 		}{},
 	} {
-		_, after, found := strings.Cut(page, "```yaml\n"+begin)
-		text, _, closed := strings.Cut(after, "```")
-		if !found || !closed {
-			t.Errorf("no page has a configuration that begins with %q", begin)
-			continue
+		examples := strings.Split(page, "```yaml\n"+begin)[1:]
+		if len(examples) == 0 {
+			t.Errorf("no guide has a configuration that begins with %q", begin)
 		}
-		if err := process.ParseConfig(begin, []byte(begin+text), config); err != nil {
-			t.Error(err)
+		for _, example := range examples {
+			text, _, _ := strings.Cut(example, "```")
+			reflect.ValueOf(config).Elem().SetZero()
+			if err := process.ParseConfig(begin, []byte(begin+text), config); err != nil {
+				t.Error(err)
+			}
 		}
 	}
 }
 
-// TestEveryConfigurationFieldIsDocumented compares the tables in the pages with the types that the files are read into.
+// TestEveryConfigurationFieldIsDocumented compares the tables in the reference with the types that the files are read into.
 func TestEveryConfigurationFieldIsDocumented(t *testing.T) {
-	page := pages(t)
+	page, err := os.ReadFile(filepath.Join(docs, "reference", "configuration.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for heading, config := range map[string]any{
-		"### Fields of a server\n": server.Config{}, "### Fields of a relay\n": relay.Config{}, "### Fields of an agent\n": agents.Config{},
-		"### Fields of a sidecar\n": sidecar.Config{}, "## Fields of an upstream\n": upstreams.Server{},
-		"### Fields of a DNS server\n": dns.Config{}, "## Fields of a keeper\n": keeper.Config{},
-		"## Fields of the block postgres\n": postgres.Config{}, "## Fields of the block mysql\n": mysql.Config{},
-		"## Fields of the block quorum\n": quorum.Config{}, "## Fields of the block patroni\n": patroni.Config{},
+		"Server": server.Config{}, "Relay": relay.Config{}, "Upstream": upstreams.Server{},
+		"Agent": agents.Config{}, "Registry credentials": registries.Settings{}, "Prometheus": queries.Config{},
+		"Sidecar": sidecar.Config{}, "DNS server": dns.Config{}, "Keeper": keeper.Config{},
+		"Driver postgres": postgres.Config{}, "Driver mysql": mysql.Config{}, "Driver quorum": quorum.Config{}, "Driver patroni": patroni.Config{},
 	} {
-		_, table, found := strings.Cut(page, heading)
-		if !found {
-			t.Errorf("no page has the heading %q", heading)
+		_, section, found := strings.Cut(string(page), "## "+heading+"\n")
+		_, table, hasTable := strings.Cut(section, "|---|\n")
+		if !found || !hasTable {
+			t.Errorf("configuration.md has no table under the heading %q", heading)
 			continue
 		}
 		documented, fields := documentedFields(table), fieldsOf(reflect.TypeOf(config), "")
 		for _, field := range fields {
 			if !slices.Contains(documented, field) {
-				t.Errorf("docs, %q: add a line for %s", strings.TrimSpace(heading), field)
+				t.Errorf("configuration.md, %q: add a line for %s", heading, field)
 			}
 		}
 		for _, field := range documented {
 			if !slices.Contains(fields, field) {
-				t.Errorf("docs, %q: there is no field %s", strings.TrimSpace(heading), field)
+				t.Errorf("configuration.md, %q: there is no field %s", heading, field)
 			}
 		}
 	}
@@ -123,8 +134,8 @@ func fieldsOf(of reflect.Type, path string) (fields []string) {
 			fields = append(fields, fieldsOf(reflect.TypeOf(settings), path)...)
 		}
 		return fields
-	case of == reflect.TypeFor[upstreams.Servers](): // has its own table
-		return []string{path}
+	case of == reflect.TypeFor[upstreams.Servers](), of == reflect.TypeFor[*registries.Settings](), of == reflect.TypeFor[*queries.Config]():
+		return []string{path} // each has its own table
 	case of == reflect.TypeFor[keeper.Drivers](): // each block has its own table
 		for block := range of.Fields() {
 			name, _, _ := strings.Cut(block.Tag.Get("json"), ",")

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus, over the metrics of servers, agents and relays that one job named "pentad" scrapes.
-# docs/guides/run/operations.md says what each means.
+# docs/reference/alerts.md lists them, and each runbook_url says what to do.
 groups:
 - name: pentad
   rules:
@@ -7,153 +7,219 @@ groups:
     expr: up{job="pentad"} == 0
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} does not answer"}
+    annotations:
+      summary: "{{ $labels.instance }} does not answer"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-process-has-ended
   - alert: PentadNoLeader
     expr: pentad_server_leaderless_seconds > 10
     labels: {severity: critical}
-    annotations: {summary: "{{ $labels.instance }} knows of no leader: declarations are read-only"}
+    annotations:
+      summary: "{{ $labels.instance }} knows of no leader: declarations are read-only"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#no-writes
   - alert: PentadVoterMissing
     expr: max(pentad_server_voters_heard) < max(pentad_server_voters)
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "The leader does not hear every voter"}
+    annotations:
+      summary: "The leader does not hear every voter"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-voter-is-missing
   - alert: PentadNoVoterToSpare
     expr: max(pentad_server_voters_heard) < max(pentad_server_voters) and max(pentad_server_voters_heard) <= floor(max(pentad_server_voters) / 2) + 1
     for: 1m
     labels: {severity: critical}
-    annotations: {summary: "If one more voter is lost, declarations become read-only"}
+    annotations:
+      summary: "If one more voter is lost, declarations become read-only"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-voter-is-missing
   - alert: PentadLeaderChanges
     expr: changes(pentad_raft_term[15m]) > 3
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} saw more than three elections in 15 minutes"}
+    annotations:
+      summary: "{{ $labels.instance }} saw more than three elections in 15 minutes"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-slow
   - alert: PentadDiskSlow
     expr: histogram_quantile(0.99, rate(pentad_raft_fsync_seconds_bucket[5m])) > 0.1
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a sync"}
+    annotations:
+      summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a sync"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-slow
   - alert: PentadDiskFull
     expr: pentad_server_disk_full == 1
     labels: {severity: critical}
-    annotations: {summary: "The disk of {{ $labels.instance }} is full: it refuses entries"}
+    annotations:
+      summary: "The disk of {{ $labels.instance }} is full: it refuses entries"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-disk-is-full
   - alert: PentadServerBehind
     expr: pentad_server_behind_entries > 1000
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "Server {{ $labels.server }} lacks {{ $value }} entries"}
+    annotations:
+      summary: "Server {{ $labels.server }} lacks {{ $value }} entries"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-slow
   - alert: PentadApplyBehind
     expr: pentad_raft_commit_index - pentad_raft_applied_index > 1000
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} applies entries more slowly than they are committed"}
+    annotations:
+      summary: "{{ $labels.instance }} applies entries more slowly than they are committed"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-slow
   - alert: PentadWritesFail
     expr: rate(pentad_raft_proposals_total{outcome=~"unknown|no_quorum|disk_full"}[5m]) > 0
     labels: {severity: warning}
-    annotations: {summary: "Writes at {{ $labels.instance }} end with {{ $labels.outcome }}"}
+    annotations:
+      summary: "Writes at {{ $labels.instance }} end with {{ $labels.outcome }}"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#no-writes
   - alert: PentadFeedsStale
     expr: pentad_server_feeds_stale > 0
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} has {{ $value }} feeds that nobody has confirmed since it started"}
+    annotations:
+      summary: "{{ $labels.instance }} has {{ $value }} feeds that nobody has confirmed since it started"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-cluster-is-silent
   - alert: PentadClusterSilent
     expr: pentad_server_clusters{liveness="silent"} > 0
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} does not hear {{ $value }} clusters"}
+    annotations:
+      summary: "{{ $labels.instance }} does not hear {{ $value }} clusters"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-cluster-is-silent
   - alert: PentadClusterExpired
     expr: pentad_server_clusters{liveness="expired"} > 0
     labels: {severity: critical}
-    annotations: {summary: "Endpoints of {{ $value }} clusters are withdrawn"}
+    annotations:
+      summary: "Endpoints of {{ $value }} clusters are withdrawn"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-withdrawn-or-held-back
   - alert: PentadSourceFails
     expr: pentad_agent_source_failing == 1
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "The agent {{ $labels.instance }} can't read its source {{ $labels.source }}"}
+    annotations:
+      summary: "The agent {{ $labels.instance }} can't read its source {{ $labels.source }}"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-agent-cant-read-a-source
   - alert: PentadPortsDiffer
     expr: pentad_server_services_in_conflict > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "Clusters declare the ports of {{ $value }} services differently"}
+    annotations:
+      summary: "Clusters declare the ports of {{ $value }} services differently"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-unused
   - alert: PentadClusterRefused
     expr: pentad_server_cluster_refused > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "{{ $value }} {{ $labels.what }} of cluster {{ $labels.cluster }} are left out: its spec.allow lacks them"}
+    annotations:
+      summary: "{{ $value }} {{ $labels.what }} of cluster {{ $labels.cluster }} are left out: its spec.allow lacks them"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-unused
   - alert: PentadClusterUndeclared
     expr: pentad_server_clusters_undeclared > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "Agents run for {{ $value }} clusters that are not declared"}
+    annotations:
+      summary: "Agents run for {{ $value }} clusters that are not declared"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-unused
   - alert: PentadNoHealthyEndpoint
     expr: pentad_server_policies_unreachable{reason="NoHealthyEndpoint"} > 0
     for: 30s
     labels: {severity: critical}
-    annotations: {summary: "{{ $value }} service policies lead callers to no healthy endpoint"}
+    annotations:
+      summary: "{{ $value }} service policies lead callers to no healthy endpoint"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#calls-fail-or-go-to-the-wrong-center
   - alert: PentadDrainForgotten
     expr: pentad_server_centers_drained > 0
     for: 1d
     labels: {severity: warning}
-    annotations: {summary: "{{ $value }} centers have been drained for a day"}
+    annotations:
+      summary: "{{ $value }} centers have been drained for a day"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#calls-fail-or-go-to-the-wrong-center
   - alert: PentadReplicasDiffer
     expr: pentad_server_replicas_differ == 1
     labels: {severity: critical}
-    annotations: {summary: "Servers hold different data"}
+    annotations:
+      summary: "Servers hold different data"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#servers-hold-different-data
   - alert: PentadWithdrawalsHeld
     expr: pentad_server_withdrawals_held == 1
     labels: {severity: warning}
-    annotations: {summary: "Endpoints of expired clusters are kept"}
+    annotations:
+      summary: "Endpoints of expired clusters are kept"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-withdrawn-or-held-back
   - alert: PentadRestoreWaits
     expr: pentad_server_reconciling > 0
     for: 15m
     labels: {severity: critical}
-    annotations: {summary: "A restored estate waits for an operator"}
+    annotations:
+      summary: "A restored estate waits for an operator"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-restored-estate-waits
   - alert: PentadBackupOld
     expr: time() - max(pentad_server_backup_timestamp_seconds) > 86400
     for: 1h
     labels: {severity: warning}
-    annotations: {summary: "No running server has sent a backup for a day"}
+    annotations:
+      summary: "No running server has sent a backup for a day"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#the-last-backup-is-old
   - alert: PentadServerCertificateEnds
     expr: pentad_server_certificate_expiry_timestamp_seconds - time() < 604800
     labels: {severity: warning}
-    annotations: {summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} ends within a week"}
+    annotations:
+      summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} ends within a week"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-certificate-expires
   - alert: PentadCertificateEnds
     expr: pentad_certificate_expiry_timestamp_seconds - time() < 604800
     labels: {severity: warning}
-    annotations: {summary: "The certificate of {{ $labels.instance }} ends within a week"}
+    annotations:
+      summary: "The certificate of {{ $labels.instance }} ends within a week"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-certificate-expires
   - alert: PentadCertificateNotRenewed
     expr: increase(pentad_certificate_renewal_failures_total[1d]) > 0
     labels: {severity: warning}
-    annotations: {summary: "The servers do not renew the certificate of {{ $labels.instance }}"}
+    annotations:
+      summary: "The servers do not renew the certificate of {{ $labels.instance }}"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-certificate-expires
   - alert: PentadServersRefuseEachOther
     expr: pentad_raft_refused_peers > 0
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} and {{ $value }} other servers refuse each other"}
+    annotations:
+      summary: "{{ $labels.instance }} and {{ $value }} other servers refuse each other"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#servers-refuse-each-other
   - alert: PentadNotEnrolled
     expr: pentad_server_enrolled == 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} waits for other servers, and takes part in nothing"}
+    annotations:
+      summary: "{{ $labels.instance }} waits for other servers, and takes part in nothing"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-not-enrolled
   - alert: PentadPolicyRejected
     expr: pentad_xds_rejected_policies > 0
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "Data planes of {{ $labels.instance }} reject {{ $value }} policies: see pentad relay clients"}
+    annotations:
+      summary: "Data planes of {{ $labels.instance }} reject {{ $value }} policies: see pentad relay clients"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-data-plane-rejects-a-policy
   - alert: PentadUpstreamHasProblems
     expr: pentad_xds_upstream_problems > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} has problems with the xDS server {{ $labels.upstream }}: see its status page"}
+    annotations:
+      summary: "{{ $labels.instance }} has problems with the xDS server {{ $labels.upstream }}: see its status page"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-upstream-has-problems
   - alert: PentadShiftRolledBack
     expr: max by (shift) (pentad_server_shifts{phase="RolledBack"}) == 1
     labels: {severity: critical}
-    annotations: {summary: "Traffic shift {{ $labels.shift }} has taken its weights back: see pentad shift explain"}
+    annotations:
+      summary: "Traffic shift {{ $labels.shift }} has taken its weights back: see pentad shift explain"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-shift-has-rolled-back
   - alert: PentadShiftStuck
     expr: max by (shift, phase) (pentad_server_shifts{phase=~"Preparing|Returning"}) == 1
     for: 20m
     labels: {severity: warning}
-    annotations: {summary: "Traffic shift {{ $labels.shift }} has been {{ $labels.phase }} for 20 minutes: see pentad shift explain"}
+    annotations:
+      summary: "Traffic shift {{ $labels.shift }} has been {{ $labels.phase }} for 20 minutes: see pentad shift explain"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-shift-waits
   - alert: PentadStorePrecheckRed
     expr: min by (store) (pentad_server_store_checks{light="red"}) > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "{{ $value }} checks of store {{ $labels.store }} are red: see pentad store show"}
+    annotations:
+      summary: "{{ $value }} checks of store {{ $labels.store }} are red: see pentad store show"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-stores-precheck-is-red

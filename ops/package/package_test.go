@@ -133,13 +133,20 @@ func TestAlertsNameMetricsThatExistAndAreExplained(t *testing.T) {
 	if err := yaml.UnmarshalStrict([]byte(read(t, "alerts.yaml")), &all); err != nil {
 		t.Fatal(err)
 	}
-	page, exists := read(t, filepath.Join(root, "docs/guides/run/operations.md")), metrics(t)
+	page, exists := read(t, filepath.Join(root, "docs/reference/alerts.md")), metrics(t)
+	entries := troubleshootingEntries(t)
 	alerts := 0
 	for _, group := range all.Groups {
 		for _, rule := range group.Rules {
 			alerts++
-			if !strings.Contains(page, "\n| "+rule.Alert+" | ") {
-				t.Errorf("docs/guides/run/operations.md does not say what %s means", rule.Alert)
+			url := rule.Annotations["runbook_url"]
+			entry, ok := strings.CutPrefix(url, "file:///usr/share/doc/pentad/docs/troubleshooting.md#")
+			if !ok || !entries[entry] {
+				t.Errorf("%s: runbook_url %q must name a heading in the installed docs/troubleshooting.md", rule.Alert, url)
+			}
+			row := fmt.Sprintf(`\n\| %s \| %s \|[^|]+\| ?%s \| .*/troubleshooting\.md#%s\) \|\n`, rule.Alert, rule.Labels["severity"], rule.For, regexp.QuoteMeta(entry))
+			if !regexp.MustCompile(row).MatchString(page) {
+				t.Errorf("docs/reference/alerts.md has no row for %s with the rule's severity, duration and entry", rule.Alert)
 			}
 			if rule.Labels["severity"] == "" || rule.Annotations["summary"] == "" {
 				t.Errorf("%s has no severity or no summary", rule.Alert)
@@ -152,8 +159,21 @@ func TestAlertsNameMetricsThatExistAndAreExplained(t *testing.T) {
 		}
 	}
 	if explained := strings.Count(page, "\n| Pentad"); explained != alerts {
-		t.Errorf("docs/guides/run/operations.md explains %d alerts, alerts.yaml has %d", explained, alerts)
+		t.Errorf("docs/reference/alerts.md lists %d alerts, alerts.yaml has %d", explained, alerts)
 	}
+}
+
+// troubleshootingEntries returns the anchors of the entries in docs/troubleshooting.md.
+func troubleshootingEntries(t *testing.T) map[string]bool {
+	t.Helper()
+	entries := map[string]bool{}
+	for line := range strings.Lines(read(t, filepath.Join(root, "docs/troubleshooting.md"))) {
+		if heading, ok := strings.CutPrefix(line, "### "); ok {
+			words := regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(heading), "")
+			entries[strings.ReplaceAll(words, " ", "-")] = true
+		}
+	}
+	return entries
 }
 
 // metrics says whether the source code has a metric: its name as one literal, or as two of one file that are joined.
