@@ -5,55 +5,99 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestLinksInDocumentsLeadSomewhere looks at links to files of this repository, and at the headings that they name.
+var (
+	codeBlock    = regexp.MustCompile("(?s)\n *```.*?\n *```")
+	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInAnchors = regexp.MustCompile(`[^\pL\pN_ -]`)
+	markdownLink = regexp.MustCompile(`\]\(([^)\s:]+)\)`) // the address of a web page has a colon
+	pageName     = regexp.MustCompile(`(?:^|[^\w/]|\.\./|/doc/pentad/)(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+)
+
+// TestLinksInDocumentsLeadSomewhere checks links to files of this repository, and the headings that they name.
 func TestLinksInDocumentsLeadSomewhere(t *testing.T) {
-	headings := map[string]map[string]bool{} // by file
-	text := map[string]string{}
-	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && path != "." && strings.HasPrefix(entry.Name(), "."), path == "data":
-			return fs.SkipDir
-		case !strings.HasSuffix(path, ".md"):
-			return nil
-		}
-		content, err := os.ReadFile(path)
-		text[path] = regexp.MustCompile("(?s)\n *```.*?\n *```").ReplaceAllString(string(content), "")
-		headings[path] = map[string]bool{}
-		for _, heading := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(text[path], -1) {
-			headings[path][anchor(heading[1])] = true
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for file, text := range text {
-		for _, link := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(text, -1) {
-			path, heading, _ := strings.Cut(link[1], "#")
-			if strings.Contains(path, ":") { // a web page
-				continue
-			}
+	all := readPages(t)
+	for file, text := range all {
+		for _, link := range markdownLink.FindAllStringSubmatch(text, -1) {
+			path, anchor, _ := strings.Cut(link[1], "#")
 			target := file
 			if path != "" {
 				target = filepath.Join(filepath.Dir(file), path)
 			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s: the link %s leads nowhere: %v", file, link[1], err)
-			} else if known := headings[target]; heading != "" && known != nil && !known[heading] {
-				t.Errorf("%s: the link %s names a heading that %s doesn't have", file, link[1], target)
+			all.check(t, file, target, anchor)
+		}
+	}
+}
+
+// TestPagesThatCodeNamesExist checks the pointers in messages, comments, scripts, units, alerts and dashboards.
+func TestPagesThatCodeNamesExist(t *testing.T) {
+	all := readPages(t)
+	for file, text := range readFiles(t, "", ".go", ".proto", ".sh", ".py", ".js", ".html", ".yaml", ".json", ".service") {
+		for line := range strings.Lines(text) {
+			if !strings.Contains(line, "docs/") { // much faster than the expression
+				continue
+			}
+			for _, name := range pageName.FindAllStringSubmatch(line, -1) {
+				all.check(t, file, name[1], name[2])
 			}
 		}
 	}
 }
 
-// anchor is the name by which GitHub links a heading.
-func anchor(heading string) string {
-	kept := regexp.MustCompile(`[^\pL\pN_ -]`).ReplaceAllString(strings.ToLower(heading), "")
-	return strings.ReplaceAll(kept, " ", "-")
+// pages has the text of each Markdown file without its code blocks, by path.
+type pages map[string]string
+
+func readPages(t *testing.T) pages {
+	t.Helper()
+	all := readFiles(t, ".md")
+	for file, text := range all {
+		all[file] = codeBlock.ReplaceAllString(text, "")
+	}
+	return all
+}
+
+// check reports if target doesn't exist, or is a page without the anchor.
+func (p pages) check(t *testing.T, from, target, anchor string) {
+	t.Helper()
+	if _, err := os.Stat(target); err != nil {
+		t.Errorf("%s points to a file that doesn't exist: %v", from, err)
+		return
+	}
+	text, isPage := p[target]
+	matches := func(found []string) bool { return anchorOf(found[1]) == anchor }
+	if anchor != "" && isPage && !slices.ContainsFunc(heading.FindAllStringSubmatch(text, -1), matches) {
+		t.Errorf("%s points to #%s, but %s has no such heading", from, anchor, target)
+	}
+}
+
+// anchorOf returns the name by which GitHub links a heading.
+func anchorOf(heading string) string {
+	return strings.ReplaceAll(notInAnchors.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
+
+// readFiles returns the repository's files with one of the extensions, by path.
+func readFiles(t *testing.T, extensions ...string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (path == "data" || path != "." && path != ".ci" && strings.HasPrefix(entry.Name(), ".")):
+			return fs.SkipDir
+		case !entry.Type().IsRegular() || !slices.Contains(extensions, filepath.Ext(path)):
+			return nil
+		}
+		content, err := os.ReadFile(path)
+		files[path] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
 }

@@ -34,7 +34,7 @@ func newServerCommand() *cobra.Command {
 	cmd.Long += `
 
 The exit status is also 0 if an operator removed the server, and 3 if its disk failed or hung. After a 3 you may start the server
-again; it refuses to start if its folder is damaged. See docs/guides/run/operations.md.`
+again; it refuses to start if its folder is damaged. See docs/troubleshooting.md#a-process-has-ended.`
 	return cmd
 }
 

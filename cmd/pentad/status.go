@@ -84,7 +84,7 @@ func showStatus(out io.Writer, all []page) error {
 func writeDiffer(out io.Writer, all []page) {
 	for _, p := range all {
 		if p.server != nil && p.err == nil && p.server.Differ != "" {
-			fmt.Fprintf(out, "\n%s: see \"Servers hold different data\" in docs/guides/run/operations.md\n", p.server.Differ)
+			fmt.Fprintf(out, "\n%s: see \"Servers hold different data\" in docs/troubleshooting.md\n", p.server.Differ)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (e *estate) notice(event dev.Event) {
 	e.ended.Store(true)
 }
 
-// diskHung is how a server ends whose disk failed or hung; see docs/guides/run/operations.md.
+// diskHung is how a server ends whose disk failed or hung; see docs/troubleshooting.md#a-process-has-ended.
 const diskHung = "exit status 3"
 
 // keep copies folders to where they outlive the test.

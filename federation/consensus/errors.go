@@ -33,9 +33,9 @@ var (
 	ErrFolder = errors.New("data folder cannot be used")
 
 	// ErrDiverged means that this node has applied entries that the other voters lost. See "A disk was put back"
-	// in docs/guides/run/operations.md.
+	// in docs/troubleshooting.md.
 	ErrDiverged = errors.New("this server may have the only copy of acknowledged writes: save them with pentad backup --data-dir, " +
-		`then follow "A disk was put back" in docs/guides/run/operations.md`)
+		`then follow "A disk was put back" in docs/troubleshooting.md`)
 
 	// ErrEnrolled means that the folder already belongs to a cluster. That cannot be changed.
 	ErrEnrolled = errors.New("folder already belongs to a cluster")

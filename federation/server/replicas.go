@@ -47,7 +47,7 @@ func differing(answers map[string]*intentpb.HearingResponse) string {
 func (s *leader) compareReplicas(answers map[string]*intentpb.HearingResponse) {
 	found := differing(answers)
 	if was := s.differ.Swap(&found); found != "" && (was == nil || *was == "") {
-		s.log.Error(found + `: follow "Servers hold different data" in docs/guides/run/operations.md`)
+		s.log.Error(found + `: follow "Servers hold different data" in docs/troubleshooting.md`)
 	}
 }
 
