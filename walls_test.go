@@ -24,7 +24,7 @@ type wall struct {
 	may    []string
 }
 
-// walls are the import walls in docs/concepts/architecture.md. For each package, the wall of the deepest folder applies. A package may
+// walls are the import walls in docs/contributing/packages.md. For each package, the wall of the deepest folder applies. A package may
 // always import packages in the folder of its wall.
 var walls = []wall{
 	{"process", nil},

@@ -37,7 +37,7 @@ func newKubefedImportCommand() *cobra.Command {
 cluster, with the namespaces in which KubeFed places Services there. What needs a decision is a comment. At its end the script lists the
 objects that Pentad doesn't take over.
 
-The command changes nothing, and prints no content of federated objects. docs/guides/run/clusters.md describes the whole way.`,
+The command changes nothing, and prints no content of federated objects. docs/guides/run/kubefed.md describes the whole way.`,
 		Example: `  pentad kubefed import --host-kubeconfig HOST --center-of cluster1=hz-a >join.sh
   KUBECONFIG=PENTAD sh join.sh`,
 		Args: exactArgs(),

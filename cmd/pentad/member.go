@@ -19,7 +19,7 @@ func newMemberCommand() *cobra.Command {
 		Use:   "member",
 		Short: "List, invite, promote, demote and remove federation servers, and revoke invitations",
 		Long: `A federation server is a voter, which takes part in elections and commits, or a read replica, which only follows. A new
-server joins as a read replica, with a token; then you can promote it. See docs/guides/run/operations.md.`,
+server joins as a read replica, with a token; then you can promote it. See docs/guides/run/scale.md.`,
 		Args: exactArgs(),
 	}
 	cmd.AddCommand(newMemberListCommand(), newMemberInviteCommand(), newMemberTokensCommand(), newMemberRevokeCommand(),

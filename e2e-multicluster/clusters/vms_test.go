@@ -142,7 +142,7 @@ func (v *vms) run(name string, command ...string) *exec.Cmd {
 	return cmd
 }
 
-// upgrade replaces the agent by today's build, as docs/guides/run/operations.md says.
+// upgrade replaces the agent by today's build, as docs/guides/run/upgrade.md says.
 func (v *vms) upgrade() {
 	v.Helper()
 	v.must(v.agent.Process.Signal(syscall.SIGTERM))

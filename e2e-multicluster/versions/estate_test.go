@@ -147,7 +147,7 @@ func (e *estate) replace(b *build, names ...string) {
 	e.must(e.site.WaitReady(e.Context(), patience, names...))
 }
 
-// replaceServers replaces servers one after the other, the leader last, as docs/guides/run/operations.md says.
+// replaceServers replaces servers one after the other, the leader last, as docs/guides/run/upgrade.md says.
 func (e *estate) replaceServers(b *build, centers ...string) {
 	e.Helper()
 	leader := e.leader()

@@ -31,7 +31,7 @@
 //   - Seen: there was enough to judge. There were events of each kind, and clients could make most of their requests. (A machine
 //     that stands still breaks no promise, but proves nothing either.) Without events, the verdict is no.
 //
-// A sale (History.Sale) has other rules, which docs/guides/run/drill.md lists. Its overload and its bad release cause errors on purpose, so each
+// A sale (History.Sale) has other rules, which docs/contributing/drill.md lists. Its overload and its bad release cause errors on purpose, so each
 // rule applies to some periods of the story. A refusal or a timeout doesn't count if the machine stalled a process at that time.
 //
 // A story with real databases (History.Bank) has other rules too. They compare three independent sources: the clients' records of their
