@@ -41,11 +41,13 @@ type description[O Object, S, U any] struct {
 
 	// Status returns the only valid status of an object, if it follows from the declared objects. ValidateStatus compares the fields
 	// that Common doesn't return. Both are nil if the status depends on events: then the state machine writes it, and the kind has
-	// an entry in federation/intent/kinds.go.
+	// a controller in federation/internal/controllers, or an entry in federation/intent/kinds.go.
 	Status         func(O, Lookup) U
 	ValidateStatus func(got, want *U) field.ErrorList
 	// Ready returns whether an object serves its purpose, and if not, the reason. It must be set.
 	Ready func(O) readiness
+	// Progress returns the phase of an object, for events and the gauge of phases. It is nil if the kind has only conditions.
+	Progress func(O) Progress
 	// Reported are the types of the conditions that the leader reports, because they depend on what servers hear from other processes.
 	Reported []string
 	// Actions are the subresources to which operators post decisions, such as approve. Each function returns an empty body.
@@ -123,6 +125,7 @@ type Descriptor interface {
 	conditions(object Object) *[]metav1.Condition
 	ready(object Object) readiness
 	reported() []string
+	progress(object Object) (Progress, bool)
 }
 
 // Called implements Descriptor.

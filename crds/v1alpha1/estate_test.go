@@ -185,3 +185,6 @@ func unitized() declared {
 	happen(d.stores["orders-rz01"])
 	return d
 }
+
+// Objects implements Lister. These estates have no objects of the kinds that only List finds.
+func (declared) Objects(Object) iter.Seq[Object] { return func(func(Object) bool) {} }

@@ -109,12 +109,13 @@ func (s *RegistrySpec) ExportsFrom(cluster string) bool {
 	return s.Export != nil && s.Export.Cluster == cluster
 }
 
-// RegistriesOf returns all registries, sorted by name. The Lookup of a client has none.
+// RegistriesOf returns all registries, sorted by name.
+// If lookup can't list them, it logs an error and returns none. See List.
 func RegistriesOf(lookup Lookup) iter.Seq[*Registry] {
 	if with, ok := lookup.(interface{ Registries() iter.Seq[*Registry] }); ok {
 		return with.Registries()
 	}
-	return func(func(*Registry) bool) {}
+	return listOrLog[*Registry](lookup)
 }
 
 func validateRegistryUpdate(registry, old *Registry) field.ErrorList {

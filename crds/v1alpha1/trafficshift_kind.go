@@ -45,6 +45,10 @@ var trafficShiftKind = &description[*TrafficShift, TrafficShiftSpec, TrafficShif
 	ValidateDelete:     validateTrafficShiftDelete,
 
 	Ready: trafficShiftReady,
+	Progress: func(s *TrafficShift) Progress {
+		phase := s.Status.Phase
+		return Progress{Phase: string(phase), Message: s.Status.Message, Warning: phase == ShiftRolledBack || phase == ShiftMissed}
+	},
 	Actions: map[string]func() runtime.Object{
 		ShiftApprove: newShiftDecision, ShiftRollback: newShiftDecision, ShiftResume: newShiftDecision, ShiftEnd: newShiftDecision,
 	},
@@ -67,6 +71,23 @@ var trafficShiftKind = &description[*TrafficShift, TrafficShiftSpec, TrafficShif
 }
 
 func newShiftDecision() runtime.Object { return &ShiftDecision{} }
+
+// maxDecisionText is the largest length of a text in a ShiftDecision, in bytes.
+const maxDecisionText = 1 << 10
+
+func (d *ShiftDecision) validate(action string) (errs field.ErrorList) {
+	if len(d.Reason) > maxDecisionText {
+		errs = append(errs, field.TooLong(field.NewPath("reason"), "", maxDecisionText))
+	}
+	if approves := action == ShiftApprove; approves != (d.PlanHash != "") || len(d.PlanHash) > maxDecisionText {
+		errs = append(errs, field.Invalid(field.NewPath("planHash"), d.PlanHash[:min(len(d.PlanHash), 64)],
+			"must be status.planHash for approve, and empty for the other actions"))
+	}
+	if d.Force && action != ShiftRollback && action != ShiftEnd {
+		errs = append(errs, field.Forbidden(field.NewPath("force"), "only rollback and end can be forced"))
+	}
+	return errs
+}
 
 // Defaults of a TrafficShift.
 const (
@@ -121,14 +142,15 @@ func (s *TrafficShiftSpec) Service(name string) (ShiftService, bool) {
 	return s.Services[i], true
 }
 
-// ShiftsOf returns all shifts, sorted by name, including those that have ended. The Lookup of a client has none.
+// ShiftsOf returns all shifts, sorted by name, including those that have ended.
+// If lookup can't list them, it logs an error and returns none. See List.
 func ShiftsOf(lookup Lookup) iter.Seq[*TrafficShift] {
 	if with, ok := lookup.(interface {
 		TrafficShifts() iter.Seq[*TrafficShift]
 	}); ok {
 		return with.TrafficShifts()
 	}
-	return func(func(*TrafficShift) bool) {}
+	return listOrLog[*TrafficShift](lookup)
 }
 
 func validateTrafficShiftUpdate(shift, old *TrafficShift) field.ErrorList {

@@ -12,7 +12,7 @@ import (
 // services that clusters export.
 func Warnings(object, old Object, lookup Lookup, services []string) (all []string) {
 	if len(object.GetOwnerReferences()) > 0 && (old == nil || len(old.GetOwnerReferences()) == 0) {
-		all = append(all, "metadata.ownerReferences: has no effect: Pentad doesn't delete an object with its owner")
+		all = append(all, "metadata.ownerReferences: has no effect, unless the owner is of a kind that creates such objects")
 	}
 	switch o := object.(type) {
 	case *Center:

@@ -5,90 +5,20 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/conditions"
 	"pentad.dev/pentad/federation/registries"
 )
 
-const (
-	// conditionDelay is how long an observation must stay the same before it is written as a condition.
-	conditionDelay = 5 * time.Second
-	// conditionInterval is the shortest time between two changes of one object's reported conditions. Every change is
-	// an entry in the log (rule 10 of intent).
-	conditionInterval = time.Minute
-	// maxReported limits the conditions in one entry, so that it stays below 1 MiB with the longest messages. The others follow in the next
-	// rounds.
-	maxReported = 200
+type (
+	observation = conditions.Observation
+	reporter    = conditions.Reporter
 )
-
-// observation is a condition that an object should have, according to the latest reports of servers and agents.
-type observation struct {
-	object v1alpha1.Object
-	// shown holds the object's present conditions.
-	shown []metav1.Condition
-	// condition is the observed condition, without a transition time.
-	condition metav1.Condition
-	// implied is true if an object that lacks the condition means the same.
-	implied bool
-}
-
-// reporter remembers, for one leadership term, which observed conditions differ from the objects' conditions.
-type reporter struct {
-	// since records, by object and condition type, since when every round has made the same observation. written
-	// records, by uid, when an object's conditions were last reported.
-	since   map[string]held
-	written map[string]time.Time
-}
-
-// held is an observed status and reason, and the time of the first observation. The message may change in between.
-type held struct {
-	what string
-	from time.Time
-}
-
-// report returns the conditions that are due to be written.
-func (r *reporter) report(now time.Time, observed []observation) []*intentpb.ReportedCondition {
-	since, written := map[string]held{}, map[string]time.Time{}
-	var due []*intentpb.ReportedCondition
-	for _, o := range observed {
-		uid, c := string(o.object.GetUID()), o.condition
-		last, ok := r.written[uid]
-		if ok {
-			written[uid] = last
-		}
-		shown := meta.FindStatusCondition(o.shown, c.Type)
-		if shown == nil && o.implied ||
-			shown != nil && shown.Status == c.Status && shown.Reason == c.Reason && shown.Message == c.Message {
-			continue
-		}
-		if shown != nil && shown.LastTransitionTime.After(last) {
-			last = shown.LastTransitionTime.Time // written by another leader
-		}
-		at, what := uid+"/"+c.Type, string(c.Status)+" "+c.Reason
-		since[at] = held{what, now}
-		if before := r.since[at]; before.what == what {
-			since[at] = before
-		}
-		if now.Sub(since[at].from) < conditionDelay || now.Sub(last) < conditionInterval || len(due) == maxReported {
-			continue
-		}
-		due = append(due, &intentpb.ReportedCondition{
-			Kind: v1alpha1.KindOf(o.object), Name: o.object.GetName(), Uid: uid, Type: c.Type,
-			IsTrue: c.Status == metav1.ConditionTrue, Reason: c.Reason, Message: c.Message,
-		})
-	}
-	for _, c := range due {
-		written[c.GetUid()] = now
-	}
-	r.since, r.written = since, written
-	return due
-}
 
 // observations returns the conditions that clusters, stores and policies should have.
 func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable map[string]Unreachable) []observation {
@@ -98,13 +28,13 @@ func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable ma
 		if !known {
 			continue
 		}
-		o := observation{object: c, shown: c.Status.Conditions, implied: !connected, condition: metav1.Condition{
+		o := observation{Object: c, Shown: c.Status.Conditions, Implied: !connected, Condition: metav1.Condition{
 			Type: v1alpha1.ConditionConnected, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonHeard,
 			Message: "a server is in contact with the cluster's agent",
 		}}
 		if !connected {
-			o.condition.Status, o.condition.Reason = metav1.ConditionFalse, v1alpha1.ReasonSilent
-			o.condition.Message = "no server is in contact with the cluster's agent, so callers use its endpoints after all others: " +
+			o.Condition.Status, o.Condition.Reason = metav1.ConditionFalse, v1alpha1.ReasonSilent
+			o.Condition.Message = "no server is in contact with the cluster's agent, so callers use its endpoints after all others: " +
 				"see the agent's log and `pentad status`"
 		}
 		all = append(all, o)
@@ -176,14 +106,14 @@ type Unreachable struct{ Reason, Message string }
 // be written to the object.
 func troubled(object v1alpha1.Object, shown []metav1.Condition, troubles []string,
 	condition, bad, good, message string) observation {
-	o := observation{object: object, shown: shown, implied: true, condition: metav1.Condition{
+	o := observation{Object: object, Shown: shown, Implied: true, Condition: metav1.Condition{
 		Type: condition, Status: metav1.ConditionTrue, Reason: good, Message: message,
 	}}
 	if len(troubles) > 0 {
 		slices.Sort(troubles)
 		text := strings.Join(troubles, "; ")
-		o.implied, o.condition.Status, o.condition.Reason = false, metav1.ConditionFalse, bad
-		o.condition.Message = clipped(text, intent.MaxText)
+		o.Implied, o.Condition.Status, o.Condition.Reason = false, metav1.ConditionFalse, bad
+		o.Condition.Message = clipped(text, intent.MaxText)
 	}
 	return o
 }

@@ -46,7 +46,7 @@ func TestAPolicyWithoutHealthyEndpointsIsReported(t *testing.T) {
 		want        string
 	}{{nil, true, "True HealthyEndpoints"}, {found, false, "False NoHealthyEndpoint"}} {
 		all := observations(declaredPolicy{policy: p}, Hearings{}, failures{}, c.unreachable)
-		if len(all) != 1 || all[0].implied != c.implied || string(all[0].condition.Status)+" "+all[0].condition.Reason != c.want {
+		if len(all) != 1 || all[0].Implied != c.implied || string(all[0].Condition.Status)+" "+all[0].Condition.Reason != c.want {
 			t.Errorf("observed %+v, want %s", all, c.want)
 		}
 	}
@@ -100,9 +100,9 @@ func TestAConditionIsReportedOnceItIsStable(t *testing.T) {
 	// round reports whether the leader writes the condition in the given second after the start.
 	round := func(second int, status metav1.ConditionStatus, message string, implied bool) bool {
 		now := start.Add(time.Duration(second) * time.Second)
-		due := r.report(now, []observation{{
-			object: a, shown: a.Status.Conditions, implied: implied,
-			condition: metav1.Condition{Type: "T", Status: status, Reason: "R", Message: message},
+		due := r.Report(now, []observation{{
+			Object: a, Shown: a.Status.Conditions, Implied: implied,
+			Condition: metav1.Condition{Type: "T", Status: status, Reason: "R", Message: message},
 		}})
 		if len(due) == 1 {
 			a.Status.Conditions = []metav1.Condition{{

@@ -86,6 +86,16 @@ type Controller struct {
 	// held is why withdrawals are held back in this leadership term. It is nil if they aren't, or if this server
 	// doesn't lead.
 	held atomic.Pointer[intentpb.Held]
+	// hearings holds the last answers of the servers in this leadership term, or nil.
+	hearings atomic.Pointer[Hearings]
+}
+
+// Connected reports whether any server hears a cluster's agent. Only the leader knows, and "no" needs a majority of the voters.
+func (c *Controller) Connected(cluster string) (connected, known bool) {
+	if h := c.hearings.Load(); h != nil {
+		return h.connected(cluster)
+	}
+	return false, false
 }
 
 // Held returns why this server, as the leader, holds withdrawals back. It returns nil if they aren't held back, or if
@@ -115,11 +125,12 @@ func New(cfg Config) (*Controller, error) {
 func (c *Controller) Lead(ctx context.Context, term uint64) {
 	var group sync.WaitGroup
 	defer c.held.Store(nil)
+	defer c.hearings.Store(nil)
 	defer group.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l := &leadership{cfg: c.cfg, term: term, memory: newMemory(), woken: make(chan struct{}, 1), awaits: make(chan struct{}, 1),
-		log: c.cfg.Log.With("term", term), held: &c.held}
+		log: c.cfg.Log.With("term", term), held: &c.held, hearings: &c.hearings}
 	group.Go(func() { l.readReports(ctx) })
 	group.Go(func() { l.pollSessions(ctx) })
 	group.Go(func() { l.watchClusters(ctx) })

@@ -19,6 +19,9 @@ import (
 
 // leadership is one leadership term of this server.
 type leadership struct {
+	// hearings is where the term stores the last answers of the servers.
+	hearings *atomic.Pointer[Hearings]
+
 	cfg    Config
 	term   uint64
 	memory *memory

@@ -40,6 +40,7 @@ func (l *leadership) watchClusters(ctx context.Context) {
 			continue
 		}
 		hearings := l.cfg.Hearings(ctx)
+		l.hearings.Store(&hearings)
 		now := l.cfg.now()
 		evidence := l.cfg.Stores(view.Lookup())
 		if view.Level() >= intent.MeasuredLevel && !now.Before(measureFrom) {
@@ -49,9 +50,8 @@ func (l *leadership) watchClusters(ctx context.Context) {
 		}
 		if view.Level() >= v1alpha1.ConditionsLevel {
 			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
-			observed = append(observed, registryObservations(view.Lookup(), hearings, l.cfg.Feeds, now)...)
 			observed = append(observed, precheckObservations(evidence)...)
-			if due := reporter.report(now, observed); len(due) > 0 {
+			if due := reporter.Report(now, observed); len(due) > 0 {
 				l.propose(ctx, []proposal{reportProposal(due)})
 			}
 		}

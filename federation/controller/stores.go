@@ -17,7 +17,7 @@ import (
 
 const (
 	// storeStart is how long a new Store gets no condition PrecheckPasses while a member has no findings. An early condition would delay the
-	// first useful one by conditionInterval.
+	// first useful one by a minute.
 	storeStart = 30 * time.Second
 	// maxMeasured limits the measurements in one entry, so that it stays below 1 MiB. The others follow in the next rounds.
 	maxMeasured = 1000
@@ -36,7 +36,7 @@ func precheckObservations(all []stores.Evidence) (observed []observation) {
 		}
 		c := stores.Condition(state)
 		c.Message = clipped(c.Message, intent.MaxText)
-		observed = append(observed, observation{object: e.Store, shown: e.Store.Status.Conditions, condition: c, implied: !e.Store.Spec.HasKeepers()})
+		observed = append(observed, observation{Object: e.Store, Shown: e.Store.Status.Conditions, Condition: c, Implied: !e.Store.Spec.HasKeepers()})
 	}
 	return observed
 }

@@ -45,7 +45,7 @@ func TestThePrecheckIsWrittenOnlyWhenItsResultChanges(t *testing.T) {
 		if moves {
 			e.Store.Status.Switchover = "evacuate"
 		}
-		for _, c := range writer.report(e.Now, precheckObservations([]stores.Evidence{e})) {
+		for _, c := range writer.Report(e.Now, precheckObservations([]stores.Evidence{e})) {
 			got = append(got, fmt.Sprint(second, " ", c.GetReason()))
 			status := map[bool]metav1.ConditionStatus{true: metav1.ConditionTrue, false: metav1.ConditionFalse}[c.GetIsTrue()]
 			v1alpha1.SetReported(e.Store, metav1.Condition{Type: c.GetType(), Status: status, Reason: c.GetReason(), Message: c.GetMessage()}, e.Now)
@@ -61,7 +61,7 @@ func TestAStoreWithWebhooksGetsNoPrecheck(t *testing.T) {
 	e, writer := stores.Evidence{Store: &v1alpha1.Store{}}, &reporter{}
 	for minute := range 3 {
 		e.Now = created.Add(time.Duration(minute) * time.Minute)
-		if due := writer.report(e.Now, precheckObservations([]stores.Evidence{e})); len(due) > 0 {
+		if due := writer.Report(e.Now, precheckObservations([]stores.Evidence{e})); len(due) > 0 {
 			t.Errorf("the leader reports %v", due)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"pentad.dev/pentad/federation/events/eventspb"
 )
 
-// Of returns the events for one change of an object at a revision. For a switchover these are its phases, for a shift its
+// Of returns the events for one change of an object at a revision. For a switchover these are its phases, for a kind with Progress its
 // steps, and for every other kind the conditions that changed. Before is nil if the change created the object. Then only conditions that
 // aren't met are events.
 func Of(before, after v1alpha1.Object, revision uint64) []*eventspb.Event {
@@ -30,9 +30,9 @@ func Of(before, after v1alpha1.Object, revision uint64) []*eventspb.Event {
 		}
 		return all
 	}
-	if now, ok := after.(*v1alpha1.TrafficShift); ok {
-		if e := shiftEvent(before, now); e != nil {
-			all = append(all, about(e))
+	if now, own := v1alpha1.ProgressOf(after); own {
+		if was, _ := v1alpha1.ProgressOf(before); was != now {
+			all = append(all, about(&eventspb.Event{Warning: now.Warning, Reason: now.Phase, Message: cmp.Or(now.Message, now.Phase)}))
 		}
 		return all
 	}
@@ -60,15 +60,6 @@ func Of(before, after v1alpha1.Object, revision uint64) []*eventspb.Event {
 		}))
 	}
 	return all
-}
-
-// shiftEvent returns the event for a new phase or message of a shift, or nil.
-func shiftEvent(before v1alpha1.Object, now *v1alpha1.TrafficShift) *eventspb.Event {
-	phase := now.Status.Phase
-	if was, ok := before.(*v1alpha1.TrafficShift); ok && was.Status.Phase == phase && was.Status.Message == now.Status.Message {
-		return nil
-	}
-	return &eventspb.Event{Warning: phase == v1alpha1.ShiftRolledBack || phase == v1alpha1.ShiftMissed, Reason: string(phase), Message: now.Status.Message}
 }
 
 func rank(c metav1.Condition) int {

@@ -66,7 +66,7 @@ func checkCommand(command *intentpb.Command) error {
 	if err := checkKnown(m); err != nil {
 		return fmt.Errorf("%w: %w", ErrCommand, err)
 	}
-	if err := checkOperation(command); err != nil {
+	if err := errors.Join(checkOperation(command), checkActor(command.GetActor())); err != nil {
 		return fmt.Errorf("%w: %w", ErrCommand, err)
 	}
 	return nil

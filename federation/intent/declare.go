@@ -20,8 +20,11 @@ const (
 	defaultDeadline = time.Hour
 )
 
-// declare updates the ownership with what an object declares.
+// declare updates the ownership with what an object declares, or lets the rules of a kind that acts admit it.
 func (e *entry) declare(object, current *Object) field.ErrorList {
+	if k := e.f.acting(object.Kind); k != nil {
+		return k.Admit(e.view(), object.decoded, current.Declared(), e.at)
+	}
 	if declare := behaviourOf(object.Kind).declare; declare != nil {
 		return declare(e, object.decoded, current)
 	}

@@ -34,6 +34,8 @@ type entry struct {
 	held *intentpb.Held
 	// statusUpdates holds further objects whose status the entry changed.
 	statusUpdates []*Object
+	// dependents holds the objects whose owner the entry deletes.
+	dependents []dependent
 }
 
 // execute carries out a command. The caller keeps the changed state only if the result is OK.
@@ -48,6 +50,10 @@ func (e *entry) execute(command *intentpb.Command) Result {
 		return e.update(o.Update)
 	case *intentpb.Command_Delete:
 		return e.delete(o.Delete)
+	case *intentpb.Command_UpdateStatus:
+		return e.applyStep(o.UpdateStatus, true)
+	case *intentpb.Command_Act:
+		return e.applyAct(o.Act, command.GetActor().GetUser())
 	case *intentpb.Command_StepShift:
 		return e.stepShift(o.StepShift)
 	case *intentpb.Command_DecideShift:
@@ -87,7 +93,9 @@ func (e *entry) delete(d *intentpb.Delete) Result {
 	}
 	errs := e.f.validateNotNeeded(&e.state, current)
 	if len(errs) == 0 {
-		errs = e.retire(current)
+		remaining := e.state
+		remaining.objects = remaining.without(current)
+		errs = append(e.retire(current), e.findDependents(current, &remaining)...)
 	}
 	return e.finish(errs, nil, current)
 }
@@ -119,6 +127,7 @@ func (e *entry) finish(errs field.ErrorList, object, prev *Object) Result {
 		was, _ := e.state.get(o.Kind, o.Name)
 		e.put(o, was, true)
 	}
+	e.releaseDependents()
 	added := false
 	switch {
 	case object != nil:

@@ -8,6 +8,8 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/federation/internal/controllers"
 )
 
 // Config holds the settings that may differ between replicas. Only Unchecked affects what commands decide.
@@ -23,6 +25,8 @@ type Config struct {
 	// means the constant Level.
 	Level uint32
 
+	// acting holds the rules of the kinds that act. Nil means controllers.All. Only tests set it.
+	acting []*contract.Any
 	// broken breaks rules on purpose. Only tests set it.
 	broken breakage
 	// answers limits the answers that are kept. Zero means the normal limits, which must be the same on every
@@ -79,6 +83,9 @@ func New(config Config) (*FSM, error) {
 	}
 	if config.Level == 0 {
 		config.Level = Level
+	}
+	if config.acting == nil {
+		config.acting = controllers.All()
 	}
 	if config.answers == (limits{}) {
 		config.answers = limits{count: maxAnswers, bytes: maxAnswerBytes}

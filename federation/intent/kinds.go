@@ -9,7 +9,7 @@ import (
 
 // behaviour is what the state machine does with the objects of a kind, beyond their description in crds/v1alpha1. It
 // says how they take part in the ownership of shards and stores, and how their status shows it. A nil function does
-// nothing. A kind without such behaviour has no entry in behaviours.
+// nothing. A kind without such behaviour has no entry in behaviours, and neither has a kind that acts (acting.go).
 type behaviour struct {
 	kind string
 	// status returns a copy of an object with its present status, and that status. It must be set for exactly those
@@ -75,15 +75,6 @@ var behaviours = []behaviour{
 		declare: (*entry).declareSwitchover,
 		retire:  func(name string) switchover.Event { return switchover.Retire{Name: name} },
 		touched: func(a, b switchover.State) []string { return touched(a.Switchovers, b.Switchovers) },
-	},
-	{
-		kind: v1alpha1.KindTrafficShift,
-		status: func(_ *entry, o v1alpha1.Object) (v1alpha1.Object, any) {
-			c := *o.(*v1alpha1.TrafficShift)
-			c.Status.ObservedGeneration = c.Generation
-			return &c, c.Status
-		},
-		declare: (*entry).declareShift,
 	},
 	{
 		kind: v1alpha1.KindEstate,

@@ -13,6 +13,7 @@ import (
 func TestEveryKindHasItsStatusWritten(t *testing.T) {
 	for _, kind := range v1alpha1.Kinds() {
 		derived, written := v1alpha1.Describe(kind).StatusDerived(), behaviourOf(kind).status != nil
+		written = written || !derived && mustNew(Config{}).acting(kind) != nil
 		if derived == written {
 			t.Errorf("%s: the status is derived by v1alpha1: %v, and written here: %v; want exactly one", kind, derived, written)
 		}

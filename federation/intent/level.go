@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -41,6 +42,10 @@ func levelOf(command *intentpb.Command) uint32 {
 		return identitiesLevel
 	case *intentpb.Command_StepShift, *intentpb.Command_DecideShift:
 		return v1alpha1.ShiftsLevel
+	case *intentpb.Command_UpdateStatus:
+		return max(contract.Level, v1alpha1.LevelOfKind(o.UpdateStatus.GetKind()))
+	case *intentpb.Command_Act:
+		return max(contract.Level, v1alpha1.LevelOfKind(o.Act.GetKind()))
 	case *intentpb.Command_SetMeasured:
 		return MeasuredLevel
 	case *intentpb.Command_RaiseLevel:
@@ -55,6 +60,14 @@ func levelOf(command *intentpb.Command) uint32 {
 func beyond(command *intentpb.Command, level uint32) *LevelError {
 	if needs := levelOf(command); needs > level {
 		return &LevelError{What: whatOf(command), Needs: needs, Has: level}
+	}
+	if command.GetActor() != nil && level < contract.Level {
+		return &LevelError{What: "the actor of a command", Needs: contract.Level, Has: level}
+	}
+	for _, owned := range command.GetUpdateStatus().GetOwned() {
+		if above := beyond(&intentpb.Command{Operation: &intentpb.Command_Create{Create: owned}}, level); above != nil {
+			return above
+		}
 	}
 	kind, _ := subject(command)
 	if v1alpha1.LevelOfFields(kind) <= level {
@@ -215,6 +228,8 @@ type lookup struct {
 	objects
 	level uint32
 }
+
+var _ v1alpha1.Lister = lookup{}
 
 // Level implements v1alpha1.EstateLevel.
 func (l lookup) Level() uint32 { return l.level }

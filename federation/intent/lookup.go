@@ -36,9 +36,9 @@ func (o objects) Switchovers() iter.Seq[*v1alpha1.Switchover] {
 	return decoded[*v1alpha1.Switchover](o, v1alpha1.KindSwitchover)
 }
 
-// Registries serves v1alpha1.RegistriesOf.
-func (o objects) Registries() iter.Seq[*v1alpha1.Registry] {
-	return decoded[*v1alpha1.Registry](o, v1alpha1.KindRegistry)
+// Objects implements v1alpha1.Lister.
+func (o objects) Objects(like v1alpha1.Object) iter.Seq[v1alpha1.Object] {
+	return decoded[v1alpha1.Object](o, v1alpha1.KindOf(like))
 }
 
 // find returns an object in its Go type.

@@ -29,6 +29,10 @@ func checkOperation(command *intentpb.Command) error {
 	case *intentpb.Command_Delete:
 		return errors.Join(checkSubject(o.Delete),
 			positive("expect_revision", o.Delete.GetExpectRevision(), "the revision of the object that is deleted"))
+	case *intentpb.Command_UpdateStatus:
+		return checkUpdateStatus(o.UpdateStatus)
+	case *intentpb.Command_Act:
+		return checkAct(o.Act)
 	}
 	return checkTransition(command)
 }

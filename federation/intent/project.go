@@ -103,10 +103,11 @@ func (f *FSM) restartFeed() {
 			return true
 		})
 	}
-	for s := range f.state.objects.TrafficShifts() {
-		if change := shiftChange(s.Name, s); change.Value != nil {
-			whole = append(whole, change)
-		}
+	for _, kind := range f.config.acting {
+		f.state.scan(kind.Name, "", func(object *Object) bool {
+			whole = append(whole, kind.Records(object.decoded)...)
+			return true
+		})
 	}
 	o := f.state.ownership
 	for _, name := range touched(nil, o.Maps) {

@@ -35,7 +35,7 @@ func (e *entry) records() []feed.Change {
 		changes = append(changes, change)
 	}
 	changes = append(changes, e.drains()...)
-	changes = append(changes, e.shiftChanges()...)
+	changes = append(changes, e.actingChanges()...)
 	now := e.state.ownership
 	for _, name := range touched(e.before.Maps, now.Maps) {
 		changes = append(changes, ownershipChange(name, now.Maps[name]))

@@ -75,6 +75,11 @@ func (e *entry) validateSizes(objects []*Object) field.ErrorList {
 		if o != nil && len(o.Value) > maxStored {
 			errs = append(errs, field.TooLong(field.NewPath("status"), "", maxStored))
 		}
+		for _, record := range e.f.recordsOf(o) {
+			if len(record.Value) > feed.MaxValue {
+				errs = append(errs, field.TooLong(field.NewPath("status"), "", feed.MaxValue))
+			}
+		}
 	}
 	for _, name := range touched(e.before.Maps, e.state.ownership.Maps) {
 		m := e.state.ownership.Maps[name]
@@ -108,10 +113,11 @@ func (e *entry) validateDeclaration(object *Object) field.ErrorList {
 // proposed.
 func (e *entry) written(object *Object) *Object {
 	write := behaviourOf(object.Kind).status
-	if write == nil {
-		return object
-	}
 	next := *object
+	if write == nil { // the rules of a kind that acts have written the status already
+		next.Value = setStatus(object.Value, v1alpha1.Describe(object.Kind).StatusOf(object.decoded))
+		return &next
+	}
 	decoded, status := write(e, object.decoded)
 	next.decoded, next.Value = decoded, setStatus(object.Value, status)
 	return &next

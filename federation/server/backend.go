@@ -57,7 +57,7 @@ func (b *backend) State() *intent.FSM { return b.machine }
 // Propose implements storage.Backend. It retries an attempt with an unknown outcome: the command's id ensures that it
 // is applied once.
 func (b *backend) Propose(ctx context.Context, command *intentpb.Command) (intent.Result, error) {
-	data, err := intent.Encode(command)
+	data, err := intent.Encode(storage.WithActor(ctx, b.machine.View(), command))
 	if err != nil {
 		return intent.Result{}, fmt.Errorf("%w: %w", storage.ErrNotWritten, err)
 	}

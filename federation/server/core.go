@@ -25,8 +25,8 @@ import (
 	"pentad.dev/pentad/federation/identity/revocation"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/reconcile"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/federation/shifts"
 	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/keeperpb"
@@ -78,7 +78,8 @@ type Core struct {
 	joining    *joining
 	permits    *stream.Root
 	controller *controller.Controller
-	shifts     *shifts.Runner
+	// controllers are those of the kinds that act.
+	controllers reconcile.Controllers
 }
 
 // base holds what every part of a server uses.
@@ -131,7 +132,11 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 		return nil, err
 	}
 	s.serveGRPC()
-	return s, errors.Join(s.servePermits(env.Metrics), s.openController(), s.openShifts())
+	if err = errors.Join(s.servePermits(env.Metrics), s.openController()); err != nil {
+		return nil, err
+	}
+	s.openControllers()
+	return s, nil
 }
 
 // machine adapts intent.FSM to consensus, since neither package may import the other.
@@ -245,7 +250,7 @@ func (s *Core) Run(ctx context.Context) error {
 	group.Go(func() error { return s.permits.Run(ctx) })
 	group.Go(func() error { return s.uptime.run(ctx) })
 	group.Go(func() error { return s.lead(ctx) })
-	group.Go(func() error { return s.shifts.Run(ctx) })
+	group.Go(func() error { return s.controllers.Run(ctx) })
 	group.Go(func() error { return s.use.run(ctx) })
 	group.Go(func() error { return revocation.Follow(ctx, s.feeds, s.env.Identity.Register(), s.log) })
 	if s.env.Join != nil {

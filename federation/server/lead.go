@@ -104,6 +104,7 @@ func (s *Core) leadTerm(ctx context.Context, term uint64) {
 		var group sync.WaitGroup
 		group.Go(func() { s.manageMembers(ctx, r) })
 		group.Go(func() { s.recordEvents(ctx) })
+		group.Go(func() { s.controllers.Lead(ctx) })
 		s.controller.Lead(ctx, term)
 		group.Wait()
 	}()

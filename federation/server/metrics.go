@@ -18,6 +18,8 @@ const silentAfter = 5 * time.Second
 // statusMetrics collects the metrics of a server. They are read from its status on each scrape.
 type statusMetrics struct {
 	status func() Status
+	// phases counts the objects by kind and phase.
+	phases func() map[[2]string]int
 	// leaderless returns how long the server has known no leader. backedUp is when it last sent a complete backup.
 	leaderless func() time.Duration
 	backedUp   *atomic.Int64
@@ -48,6 +50,7 @@ var (
 	gaugeReachable  = number("server_policies_unreachable", "Service policies that lead to no healthy endpoint, by reason.", "reason")
 	gaugeDrained    = number("server_centers_drained", "Centers that are drained.")
 	gaugeShifts     = number("server_shifts", "1 for the phase of each traffic shift that is approved and has not ended.", "shift", "phase")
+	gaugeObjects    = number("server_objects", "Objects of the kinds that act, by phase. The phase of a Registry is the reason of its condition Ready.", "kind", "phase")
 	gaugeHeldBack   = number("server_withdrawals_held", "1 while withdrawals of expired clusters are held back.")
 	gaugeDiffer     = number("server_replicas_differ", "1 while servers hold different data at one revision; only at the leader.")
 	gaugeReconciles = number("server_reconciling", "What a restored estate still waits for, in items; 0 when it is done.")
@@ -65,7 +68,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		gaugeHasLeader, gaugeLeaderless, gaugeEnrolled, gaugeDiskFull, gaugeVotersAll, gaugeVotersHere, gaugeBehind, gaugeFeedsAll,
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
-		gaugeShifts, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
+		gaugeShifts, gaugeObjects, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
 		gaugeStoreChecks, gaugeStoreLag, gaugeStorePause, gaugeStoreLost,
 	} {
 		out <- d
@@ -130,6 +133,9 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, shift := range s.Shifts {
 		gauge(gaugeShifts, 1, shift.Name, string(shift.Phase))
+	}
+	for labels, count := range n.phases() {
+		gauge(gaugeObjects, float64(count), labels[:]...)
 	}
 	for _, store := range s.Stores {
 		gauge(gaugeStoreChecks, float64(len(store.Red)), store.Name, "red")

@@ -19,6 +19,7 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 	age, pause, lost := 7.0, 2*time.Second, uint64(3)
 	at := time.Unix(2_000_000_000, 0)
 	n := &statusMetrics{
+		phases:     func() map[[2]string]int { return map[[2]string]int{{"TrafficShift", "Ramping"}: 1} },
 		leaderless: func() time.Duration { return 0 }, backedUp: &atomic.Int64{},
 		expires: map[string]func() time.Time{"certificates": func() time.Time { return at }},
 	}

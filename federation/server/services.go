@@ -32,9 +32,7 @@ func (s *operators) servicePages(mux *http.ServeMux) {
 	pages := &servicePages{Core: s.Core, turn: make(chan struct{}, 1)}
 	mux.HandleFunc("GET /v1/services", pages.inTurn(pages.list))
 	mux.HandleFunc("GET /v1/services/{name}", pages.inTurn(pages.show))
-	mux.HandleFunc("GET /v1/shifts/{name}", pages.inTurn(pages.shift))
-	mux.HandleFunc("GET /v1/registries", pages.inTurn(pages.registries))
-	mux.HandleFunc("GET /v1/registries/{name}", pages.inTurn(pages.registry))
+	pages.kindPages(mux)
 	mux.HandleFunc("GET /v1/stores", pages.inTurn(pages.stores))
 	mux.HandleFunc("GET /v1/stores/{name}", pages.inTurn(pages.store))
 }

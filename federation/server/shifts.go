@@ -1,23 +1,10 @@
 package server
 
 import (
-	"fmt"
-	"net/http"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/shifts"
 )
-
-func (s *Core) openShifts() (err error) {
-	s.shifts, err = shifts.New(shifts.Config{
-		View: s.machine.View, Feeds: s.feeds, Loads: s.loads, Silent: s.silent, Propose: s.proposeHere, Log: s.log,
-		Leads: func() bool { return s.leaderTerm.Load() != nil },
-	})
-	return err
-}
 
 // ShiftStatus is a traffic shift in a line.
 type ShiftStatus struct {
@@ -36,16 +23,4 @@ func (s *Core) shiftStatuses() (all []ShiftStatus) {
 		}
 	}
 	return all
-}
-
-// shift explains a TrafficShift.
-func (s *servicePages) shift(w http.ResponseWriter, r *http.Request) {
-	found, ok := s.shifts.Explain(r.PathValue("name"))
-	if !ok {
-		refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound,
-			fmt.Sprintf("server %s knows no such traffic shift: `kubectl get trafficshifts` lists them", s.config.Name))
-		return
-	}
-	found.About = s.about(s.machine.View().Lookup())
-	answer(w, found)
 }

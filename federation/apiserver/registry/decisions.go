@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -23,7 +24,7 @@ const maxReason = 1 << 10
 // planHash is the field in the state machine's error if an approval is for another plan.
 const planHash = "planHash"
 
-// decisionREST is a subresource of switchovers or shifts. A decision that is posted to it becomes a typed command. Only the state
+// decisionREST is the subresource for an action. A decision that is posted to it becomes a typed command. Only the state
 // machine decides whether the command is legal. The answer is the object after the command.
 type decisionREST struct {
 	main *mainREST
@@ -40,13 +41,23 @@ var (
 	_ rest.StorageMetadata = (*decisionREST)(nil)
 )
 
-// decisions holds the functions for the actions of each kind, by kind and action.
-var decisions = map[string]map[string]decision{
-	v1alpha1.KindSwitchover: {"approve": (*mainREST).approve, "abort": (*mainREST).abort},
-	v1alpha1.KindTrafficShift: {
-		v1alpha1.ShiftApprove: decideShift(v1alpha1.ShiftApprove), v1alpha1.ShiftRollback: decideShift(v1alpha1.ShiftRollback),
-		v1alpha1.ShiftResume: decideShift(v1alpha1.ShiftResume), v1alpha1.ShiftEnd: decideShift(v1alpha1.ShiftEnd),
-	},
+// decisionOf returns the decision for an action of a kind. Switchovers have commands of their own; all other kinds use Act.
+func decisionOf(kind, action string) decision {
+	if kind == v1alpha1.KindSwitchover {
+		return map[string]decision{"approve": (*mainREST).approve, "abort": (*mainREST).abort}[action]
+	}
+	return func(r *mainREST, _ context.Context, body runtime.Object, object v1alpha1.Object) (*intentpb.Command, error) {
+		if errs := v1alpha1.ValidateAction(action, body); len(errs) > 0 {
+			return nil, r.invalid(object.GetName(), errs)
+		}
+		if withMetadata, ok := body.(metav1.ObjectMetaAccessor); ok { // it means nothing here, and may be large
+			*withMetadata.GetObjectMeta().(*metav1.ObjectMeta) = metav1.ObjectMeta{}
+		}
+		encoded, err := json.Marshal(body)
+		return &intentpb.Command{Operation: &intentpb.Command_Act{Act: &intentpb.Act{
+			Kind: kind, Name: object.GetName(), Uid: string(object.GetUID()), Action: action, Body: encoded,
+		}}}, err
+	}
 }
 
 // New implements rest.Storage.

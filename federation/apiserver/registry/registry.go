@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -89,9 +90,9 @@ func New(cfg Config) (map[string]rest.Storage, error) {
 		storages[plural] = main
 		storages[plural+"/status"] = &statusREST{main: main}
 		for name, body := range descriptor.Decisions() {
-			decide := decisions[kind][name]
+			decide := decisionOf(kind, name)
 			if decide == nil {
-				return nil, fmt.Errorf("registry: kind %s: action %s is not implemented: add it to decisions", kind, name)
+				return nil, fmt.Errorf("registry: kind %s: action %s is not implemented: add it to decisionOf", kind, name)
 			}
 			storages[plural+"/"+name] = &decisionREST{main: main, body: body, decide: decide}
 		}
@@ -170,10 +171,11 @@ type references struct {
 func (r references) lookup() v1alpha1.Lookup { return r.intent.Backend.State().View().Lookup() }
 
 // refusals returns the errors of an object that depend on other objects, such as references to missing ones. For a new
-// switchover or shift without such errors, it also checks whether a plan is possible.
+// object without such errors, it also checks whether a plan is possible, and asks the rules of a kind that acts.
 func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	tooMany := func(err *field.Error) bool { return err.Type == field.ErrorTypeTooMany }
-	if slices.ContainsFunc(v1alpha1.Validate(object), tooMany) { // it is refused anyway, and checking long lists takes long
+	invalid := v1alpha1.Validate(object)
+	if slices.ContainsFunc(invalid, tooMany) { // it is refused anyway, and checking long lists takes long
 		return nil
 	}
 	view := r.intent.Backend.State().View()
@@ -184,12 +186,12 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 		errs = append(errs, r.permits.refusals(object, old)...)
 	}
 	switchover, ok := object.(*v1alpha1.Switchover)
-	if ok && old == nil && len(errs) == 0 && len(v1alpha1.Validate(switchover)) == 0 &&
+	if ok && old == nil && len(errs) == 0 && len(invalid) == 0 &&
 		!r.planted.NoPreview.Active() {
 		return intent.Preview(view, switchover)
 	}
-	if shift, ok := object.(*v1alpha1.TrafficShift); ok && old == nil && len(errs) == 0 && len(v1alpha1.Validate(shift)) == 0 {
-		_, errs = intent.PlanShift(view, shift.Spec.Moves)
+	if old == nil && len(errs) == 0 && len(invalid) == 0 {
+		errs = r.intent.Backend.State().Admit(object, time.Now())
 	}
 	return errs
 }

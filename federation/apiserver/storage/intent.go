@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
@@ -138,12 +139,12 @@ func (s Intent) Propose(ctx context.Context, w Write) (Outcome, error) {
 	return outcome, nil
 }
 
-// Command replicates a command about the named object, after adding an id and the time. The result contains the
+// Command replicates a command about the named object, after adding an id, the time and the actor. The result contains the
 // refusals of the state machine. The errors are the same as those of Propose.
 func (s Intent) Command(ctx context.Context, name string, command *intentpb.Command) (intent.Result, error) {
 	id := uuid.New()
 	command.Id, command.ProposedAtUnixMs = id[:], time.Now().UnixMilli()
-	result, err := s.Backend.Propose(ctx, command)
+	result, err := s.Backend.Propose(ctx, WithActor(ctx, s.Backend.State().View(), command))
 	switch {
 	case errors.Is(err, ErrNoQuorum):
 		return result, apierrors.NewServiceUnavailable(fmt.Sprintf("nothing was written: %v. A write requires a majority "+
@@ -156,6 +157,17 @@ func (s Intent) Command(ctx context.Context, name string, command *intentpb.Comm
 			err, s.Kind, name), 0)
 	}
 	return result, nil
+}
+
+// WithActor gives a command the user of the request in ctx as its actor, and returns it in the form that the view's level allows.
+func WithActor(ctx context.Context, view intent.View, command *intentpb.Command) *intentpb.Command {
+	if who, ok := request.UserFrom(ctx); ok {
+		command.Actor = &intentpb.Actor{User: strings.ToValidUTF8(who.GetName(), "?")}
+		for _, group := range who.GetGroups() {
+			command.Actor.Groups = append(command.Actor.Groups, strings.ToValidUTF8(group, "?"))
+		}
+	}
+	return view.Compatible(command)
 }
 
 func (s Intent) command(w Write) *intentpb.Command {

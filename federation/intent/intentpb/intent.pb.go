@@ -222,7 +222,11 @@ type Command struct {
 	//	*Command_StepShift
 	//	*Command_DecideShift
 	//	*Command_SetMeasured
-	Operation     isCommand_Operation `protobuf_oneof:"operation"`
+	//	*Command_UpdateStatus
+	//	*Command_Act
+	Operation isCommand_Operation `protobuf_oneof:"operation"`
+	// actor is the user whose request caused the command. The servers' own commands have none. From level 5 on.
+	Actor         *Actor `protobuf:"bytes,33,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +552,31 @@ func (x *Command) GetSetMeasured() *SetMeasured {
 	return nil
 }
 
+func (x *Command) GetUpdateStatus() *UpdateStatus {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_UpdateStatus); ok {
+			return x.UpdateStatus
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAct() *Act {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_Act); ok {
+			return x.Act
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetActor() *Actor {
+	if x != nil {
+		return x.Actor
+	}
+	return nil
+}
+
 type isCommand_Operation interface {
 	isCommand_Operation()
 }
@@ -675,6 +704,15 @@ type Command_SetMeasured struct {
 	SetMeasured *SetMeasured `protobuf:"bytes,32,opt,name=set_measured,json=setMeasured,proto3,oneof"`
 }
 
+type Command_UpdateStatus struct {
+	// From level 5 on.
+	UpdateStatus *UpdateStatus `protobuf:"bytes,34,opt,name=update_status,json=updateStatus,proto3,oneof"`
+}
+
+type Command_Act struct {
+	Act *Act `protobuf:"bytes,35,opt,name=act,proto3,oneof"`
+}
+
 func (*Command_Create) isCommand_Operation() {}
 
 func (*Command_Update) isCommand_Operation() {}
@@ -735,7 +773,239 @@ func (*Command_DecideShift) isCommand_Operation() {}
 
 func (*Command_SetMeasured) isCommand_Operation() {}
 
-// StepShift replaces the state of a TrafficShift. The leader proposes it.
+func (*Command_UpdateStatus) isCommand_Operation() {}
+
+func (*Command_Act) isCommand_Operation() {}
+
+// Actor is an authenticated user.
+type Actor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Groups        []string               `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Actor) Reset() {
+	*x = Actor{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Actor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Actor) ProtoMessage() {}
+
+func (x *Actor) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Actor.ProtoReflect.Descriptor instead.
+func (*Actor) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Actor) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Actor) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// UpdateStatus is a step of an object of a kind that acts. The leader proposes it, and the rules of the kind check it.
+type UpdateStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Uid   string                 `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"`
+	// expect_revision is the revision of the object from which the step was computed.
+	ExpectRevision uint64 `protobuf:"varint,4,opt,name=expect_revision,json=expectRevision,proto3" json:"expect_revision,omitempty"`
+	// status is the JSON of the kind's status, with the fields that the leader decides.
+	Status []byte `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"`
+	// owned contains the objects that the same entry creates. Each names the object as its owner.
+	Owned []*Create `protobuf:"bytes,6,rep,name=owned,proto3" json:"owned,omitempty"`
+	// waits says that only the reason why the object waits changes.
+	Waits         bool `protobuf:"varint,7,opt,name=waits,proto3" json:"waits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateStatus) Reset() {
+	*x = UpdateStatus{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateStatus) ProtoMessage() {}
+
+func (x *UpdateStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateStatus.ProtoReflect.Descriptor instead.
+func (*UpdateStatus) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *UpdateStatus) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *UpdateStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UpdateStatus) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *UpdateStatus) GetExpectRevision() uint64 {
+	if x != nil {
+		return x.ExpectRevision
+	}
+	return 0
+}
+
+func (x *UpdateStatus) GetStatus() []byte {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *UpdateStatus) GetOwned() []*Create {
+	if x != nil {
+		return x.Owned
+	}
+	return nil
+}
+
+func (x *UpdateStatus) GetWaits() bool {
+	if x != nil {
+		return x.Waits
+	}
+	return false
+}
+
+// Act is a decision of an operator about an object of a kind that acts.
+type Act struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Uid   string                 `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"`
+	// action is the subresource to which the operator posted, and body is the posted JSON.
+	Action        string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
+	Body          []byte `protobuf:"bytes,5,opt,name=body,proto3" json:"body,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Act) Reset() {
+	*x = Act{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Act) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Act) ProtoMessage() {}
+
+func (x *Act) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Act.ProtoReflect.Descriptor instead.
+func (*Act) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Act) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Act) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Act) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *Act) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *Act) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+// StepShift replaces the state of a TrafficShift. From level 5 on, UpdateStatus does.
 type StepShift struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shift string                 `protobuf:"bytes,1,opt,name=shift,proto3" json:"shift,omitempty"`
@@ -754,7 +1024,7 @@ type StepShift struct {
 
 func (x *StepShift) Reset() {
 	*x = StepShift{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +1036,7 @@ func (x *StepShift) String() string {
 func (*StepShift) ProtoMessage() {}
 
 func (x *StepShift) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[1]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +1049,7 @@ func (x *StepShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepShift.ProtoReflect.Descriptor instead.
 func (*StepShift) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{1}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StepShift) GetShift() string {
@@ -824,7 +1094,7 @@ func (x *StepShift) GetWaits() bool {
 	return false
 }
 
-// DecideShift is a decision of an operator about a TrafficShift.
+// DecideShift is a decision of an operator about a TrafficShift. From level 5 on, that is an Act.
 type DecideShift struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Shift string                 `protobuf:"bytes,1,opt,name=shift,proto3" json:"shift,omitempty"`
@@ -841,7 +1111,7 @@ type DecideShift struct {
 
 func (x *DecideShift) Reset() {
 	*x = DecideShift{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +1123,7 @@ func (x *DecideShift) String() string {
 func (*DecideShift) ProtoMessage() {}
 
 func (x *DecideShift) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[2]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +1136,7 @@ func (x *DecideShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideShift.ProtoReflect.Descriptor instead.
 func (*DecideShift) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{2}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DecideShift) GetShift() string {
@@ -931,7 +1201,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +1213,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[3]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +1226,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{3}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Create) GetKind() string {
@@ -993,7 +1263,7 @@ type Update struct {
 
 func (x *Update) Reset() {
 	*x = Update{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1275,7 @@ func (x *Update) String() string {
 func (*Update) ProtoMessage() {}
 
 func (x *Update) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[4]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1288,7 @@ func (x *Update) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Update.ProtoReflect.Descriptor instead.
 func (*Update) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{4}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Update) GetKind() string {
@@ -1063,7 +1333,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1075,7 +1345,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[5]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1088,7 +1358,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{5}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Delete) GetKind() string {
@@ -1133,7 +1403,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1415,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[6]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1428,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{6}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Approve) GetSwitchover() string {
@@ -1201,7 +1471,7 @@ type Abort struct {
 
 func (x *Abort) Reset() {
 	*x = Abort{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1483,7 @@ func (x *Abort) String() string {
 func (*Abort) ProtoMessage() {}
 
 func (x *Abort) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[7]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1496,7 @@ func (x *Abort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Abort.ProtoReflect.Descriptor instead.
 func (*Abort) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{7}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Abort) GetSwitchover() string {
@@ -1261,7 +1531,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1543,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[8]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1556,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{8}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Freeze) GetSwitchover() string {
@@ -1313,7 +1583,7 @@ type AckFreeze struct {
 
 func (x *AckFreeze) Reset() {
 	*x = AckFreeze{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1325,7 +1595,7 @@ func (x *AckFreeze) String() string {
 func (*AckFreeze) ProtoMessage() {}
 
 func (x *AckFreeze) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[9]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1338,7 +1608,7 @@ func (x *AckFreeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckFreeze.ProtoReflect.Descriptor instead.
 func (*AckFreeze) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{9}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AckFreeze) GetAcks() []*FreezeAck {
@@ -1359,7 +1629,7 @@ type FreezeAck struct {
 
 func (x *FreezeAck) Reset() {
 	*x = FreezeAck{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1641,7 @@ func (x *FreezeAck) String() string {
 func (*FreezeAck) ProtoMessage() {}
 
 func (x *FreezeAck) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[10]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1654,7 @@ func (x *FreezeAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAck.ProtoReflect.Descriptor instead.
 func (*FreezeAck) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{10}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FreezeAck) GetSession() string {
@@ -1415,7 +1685,7 @@ type WaitedOut struct {
 
 func (x *WaitedOut) Reset() {
 	*x = WaitedOut{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1427,7 +1697,7 @@ func (x *WaitedOut) String() string {
 func (*WaitedOut) ProtoMessage() {}
 
 func (x *WaitedOut) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[11]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1440,7 +1710,7 @@ func (x *WaitedOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitedOut.ProtoReflect.Descriptor instead.
 func (*WaitedOut) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{11}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WaitedOut) GetSwitchover() string {
@@ -1481,7 +1751,7 @@ type StoreReports struct {
 
 func (x *StoreReports) Reset() {
 	*x = StoreReports{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1763,7 @@ func (x *StoreReports) String() string {
 func (*StoreReports) ProtoMessage() {}
 
 func (x *StoreReports) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[12]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1776,7 @@ func (x *StoreReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReports.ProtoReflect.Descriptor instead.
 func (*StoreReports) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{12}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StoreReports) GetReports() []*StoreReport {
@@ -1535,7 +1805,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1547,7 +1817,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[13]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1560,7 +1830,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{13}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StoreReport) GetStore() string {
@@ -1637,7 +1907,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1919,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[14]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1932,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{14}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Commit) GetSwitchover() string {
@@ -1692,7 +1962,7 @@ type Converged struct {
 
 func (x *Converged) Reset() {
 	*x = Converged{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1704,7 +1974,7 @@ func (x *Converged) String() string {
 func (*Converged) ProtoMessage() {}
 
 func (x *Converged) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[15]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1717,7 +1987,7 @@ func (x *Converged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Converged.ProtoReflect.Descriptor instead.
 func (*Converged) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{15}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Converged) GetSwitchover() string {
@@ -1751,7 +2021,7 @@ type OpenSession struct {
 
 func (x *OpenSession) Reset() {
 	*x = OpenSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +2033,7 @@ func (x *OpenSession) String() string {
 func (*OpenSession) ProtoMessage() {}
 
 func (x *OpenSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[16]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +2046,7 @@ func (x *OpenSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSession.ProtoReflect.Descriptor instead.
 func (*OpenSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{16}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OpenSession) GetSession() *Session {
@@ -1796,7 +2066,7 @@ type CloseSession struct {
 
 func (x *CloseSession) Reset() {
 	*x = CloseSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +2078,7 @@ func (x *CloseSession) String() string {
 func (*CloseSession) ProtoMessage() {}
 
 func (x *CloseSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[17]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +2091,7 @@ func (x *CloseSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSession.ProtoReflect.Descriptor instead.
 func (*CloseSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{17}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CloseSession) GetId() string {
@@ -1842,7 +2112,7 @@ type RemoveSession struct {
 
 func (x *RemoveSession) Reset() {
 	*x = RemoveSession{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2124,7 @@ func (x *RemoveSession) String() string {
 func (*RemoveSession) ProtoMessage() {}
 
 func (x *RemoveSession) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[18]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2137,7 @@ func (x *RemoveSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSession.ProtoReflect.Descriptor instead.
 func (*RemoveSession) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{18}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveSession) GetId() string {
@@ -1901,7 +2171,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2183,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[19]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2196,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{19}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Session) GetId() string {
@@ -1997,7 +2267,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2279,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[20]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2292,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{20}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Server) GetName() string {
@@ -2112,7 +2382,7 @@ type SetServer struct {
 
 func (x *SetServer) Reset() {
 	*x = SetServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2124,7 +2394,7 @@ func (x *SetServer) String() string {
 func (*SetServer) ProtoMessage() {}
 
 func (x *SetServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[21]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2137,7 +2407,7 @@ func (x *SetServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetServer.ProtoReflect.Descriptor instead.
 func (*SetServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{21}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetServer) GetServer() *Server {
@@ -2159,7 +2429,7 @@ type JoinServer struct {
 
 func (x *JoinServer) Reset() {
 	*x = JoinServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2171,7 +2441,7 @@ func (x *JoinServer) String() string {
 func (*JoinServer) ProtoMessage() {}
 
 func (x *JoinServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[22]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2454,7 @@ func (x *JoinServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinServer.ProtoReflect.Descriptor instead.
 func (*JoinServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{22}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JoinServer) GetServer() *Server {
@@ -2212,7 +2482,7 @@ type RemoveServer struct {
 
 func (x *RemoveServer) Reset() {
 	*x = RemoveServer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2494,7 @@ func (x *RemoveServer) String() string {
 func (*RemoveServer) ProtoMessage() {}
 
 func (x *RemoveServer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[23]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2507,7 @@ func (x *RemoveServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServer.ProtoReflect.Descriptor instead.
 func (*RemoveServer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{23}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveServer) GetName() string {
@@ -2267,7 +2537,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2549,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[24]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2562,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{24}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CreateToken) GetToken() []byte {
@@ -2333,7 +2603,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2615,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[25]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2628,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{25}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Token) GetToken() []byte {
@@ -2414,7 +2684,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2696,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[26]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2709,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{26}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RevokeToken) GetToken() []byte {
@@ -2459,7 +2729,7 @@ type CreateInvitation struct {
 
 func (x *CreateInvitation) Reset() {
 	*x = CreateInvitation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2741,7 @@ func (x *CreateInvitation) String() string {
 func (*CreateInvitation) ProtoMessage() {}
 
 func (x *CreateInvitation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[27]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2754,7 @@ func (x *CreateInvitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvitation.ProtoReflect.Descriptor instead.
 func (*CreateInvitation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{27}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateInvitation) GetInvitation() *Invitation {
@@ -2514,7 +2784,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2796,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[28]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2809,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{28}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Invitation) GetToken() []byte {
@@ -2599,7 +2869,7 @@ type NoteCertificate struct {
 
 func (x *NoteCertificate) Reset() {
 	*x = NoteCertificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2881,7 @@ func (x *NoteCertificate) String() string {
 func (*NoteCertificate) ProtoMessage() {}
 
 func (x *NoteCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[29]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2894,7 @@ func (x *NoteCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteCertificate.ProtoReflect.Descriptor instead.
 func (*NoteCertificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{29}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NoteCertificate) GetIdentity() string {
@@ -2673,7 +2943,7 @@ type Certificate struct {
 
 func (x *Certificate) Reset() {
 	*x = Certificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2955,7 @@ func (x *Certificate) String() string {
 func (*Certificate) ProtoMessage() {}
 
 func (x *Certificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[30]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2968,7 @@ func (x *Certificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certificate.ProtoReflect.Descriptor instead.
 func (*Certificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{30}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Certificate) GetKey() []byte {
@@ -2749,7 +3019,7 @@ type UseCertificate struct {
 
 func (x *UseCertificate) Reset() {
 	*x = UseCertificate{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +3031,7 @@ func (x *UseCertificate) String() string {
 func (*UseCertificate) ProtoMessage() {}
 
 func (x *UseCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[31]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +3044,7 @@ func (x *UseCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificate.ProtoReflect.Descriptor instead.
 func (*UseCertificate) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{31}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UseCertificate) GetIdentity() string {
@@ -2806,7 +3076,7 @@ type SetRevocation struct {
 
 func (x *SetRevocation) Reset() {
 	*x = SetRevocation{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2818,7 +3088,7 @@ func (x *SetRevocation) String() string {
 func (*SetRevocation) ProtoMessage() {}
 
 func (x *SetRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[32]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2831,7 +3101,7 @@ func (x *SetRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRevocation.ProtoReflect.Descriptor instead.
 func (*SetRevocation) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{32}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetRevocation) GetIdentity() string {
@@ -2882,7 +3152,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3164,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[33]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3177,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{33}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Identity) GetIdentity() string {
@@ -2969,7 +3239,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3251,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[34]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3264,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{34}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3017,7 +3287,7 @@ type SetLiveness struct {
 
 func (x *SetLiveness) Reset() {
 	*x = SetLiveness{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3029,7 +3299,7 @@ func (x *SetLiveness) String() string {
 func (*SetLiveness) ProtoMessage() {}
 
 func (x *SetLiveness) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[35]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3042,7 +3312,7 @@ func (x *SetLiveness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLiveness.ProtoReflect.Descriptor instead.
 func (*SetLiveness) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{35}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetLiveness) GetClusters() []*ClusterLiveness {
@@ -3071,7 +3341,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3083,7 +3353,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[36]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3096,7 +3366,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{36}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Held) GetReason() string {
@@ -3126,7 +3396,7 @@ type ClusterLiveness struct {
 
 func (x *ClusterLiveness) Reset() {
 	*x = ClusterLiveness{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +3408,7 @@ func (x *ClusterLiveness) String() string {
 func (*ClusterLiveness) ProtoMessage() {}
 
 func (x *ClusterLiveness) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[37]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +3421,7 @@ func (x *ClusterLiveness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLiveness.ProtoReflect.Descriptor instead.
 func (*ClusterLiveness) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{37}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ClusterLiveness) GetCluster() string {
@@ -3193,7 +3463,7 @@ type SetConditions struct {
 
 func (x *SetConditions) Reset() {
 	*x = SetConditions{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3205,7 +3475,7 @@ func (x *SetConditions) String() string {
 func (*SetConditions) ProtoMessage() {}
 
 func (x *SetConditions) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[38]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3218,7 +3488,7 @@ func (x *SetConditions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConditions.ProtoReflect.Descriptor instead.
 func (*SetConditions) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{38}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetConditions) GetConditions() []*ReportedCondition {
@@ -3245,7 +3515,7 @@ type ReportedCondition struct {
 
 func (x *ReportedCondition) Reset() {
 	*x = ReportedCondition{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3527,7 @@ func (x *ReportedCondition) String() string {
 func (*ReportedCondition) ProtoMessage() {}
 
 func (x *ReportedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[39]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3540,7 @@ func (x *ReportedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportedCondition.ProtoReflect.Descriptor instead.
 func (*ReportedCondition) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{39}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReportedCondition) GetKind() string {
@@ -3332,7 +3602,7 @@ type SetMeasured struct {
 
 func (x *SetMeasured) Reset() {
 	*x = SetMeasured{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3344,7 +3614,7 @@ func (x *SetMeasured) String() string {
 func (*SetMeasured) ProtoMessage() {}
 
 func (x *SetMeasured) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[40]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3357,7 +3627,7 @@ func (x *SetMeasured) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMeasured.ProtoReflect.Descriptor instead.
 func (*SetMeasured) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{40}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetMeasured) GetMeasurements() []*Measurement {
@@ -3384,7 +3654,7 @@ type Measurement struct {
 
 func (x *Measurement) Reset() {
 	*x = Measurement{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3666,7 @@ func (x *Measurement) String() string {
 func (*Measurement) ProtoMessage() {}
 
 func (x *Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[41]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3679,7 @@ func (x *Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurement.ProtoReflect.Descriptor instead.
 func (*Measurement) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{41}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Measurement) GetSwitchover() string {
@@ -3467,7 +3737,7 @@ type MeasuredLoss struct {
 
 func (x *MeasuredLoss) Reset() {
 	*x = MeasuredLoss{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +3749,7 @@ func (x *MeasuredLoss) String() string {
 func (*MeasuredLoss) ProtoMessage() {}
 
 func (x *MeasuredLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[42]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3492,7 +3762,7 @@ func (x *MeasuredLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredLoss.ProtoReflect.Descriptor instead.
 func (*MeasuredLoss) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{42}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MeasuredLoss) GetTransactions() int64 {
@@ -3527,7 +3797,7 @@ type EstimatedLoss struct {
 
 func (x *EstimatedLoss) Reset() {
 	*x = EstimatedLoss{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3539,7 +3809,7 @@ func (x *EstimatedLoss) String() string {
 func (*EstimatedLoss) ProtoMessage() {}
 
 func (x *EstimatedLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3552,7 +3822,7 @@ func (x *EstimatedLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EstimatedLoss.ProtoReflect.Descriptor instead.
 func (*EstimatedLoss) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *EstimatedLoss) GetLagMs() int64 {
@@ -3582,7 +3852,7 @@ type Reconcile struct {
 
 func (x *Reconcile) Reset() {
 	*x = Reconcile{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3594,7 +3864,7 @@ func (x *Reconcile) String() string {
 func (*Reconcile) ProtoMessage() {}
 
 func (x *Reconcile) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3607,7 +3877,7 @@ func (x *Reconcile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconcile.ProtoReflect.Descriptor instead.
 func (*Reconcile) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reconcile) GetTerm() uint64 {
@@ -3642,7 +3912,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3654,7 +3924,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3667,7 +3937,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Result) GetOk() bool {
@@ -3714,7 +3984,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3726,7 +3996,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3739,7 +4009,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Object) GetKind() string {
@@ -3792,7 +4062,7 @@ type FieldError struct {
 
 func (x *FieldError) Reset() {
 	*x = FieldError{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3804,7 +4074,7 @@ func (x *FieldError) String() string {
 func (*FieldError) ProtoMessage() {}
 
 func (x *FieldError) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3817,7 +4087,7 @@ func (x *FieldError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldError.ProtoReflect.Descriptor instead.
 func (*FieldError) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FieldError) GetType() string {
@@ -3871,7 +4141,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +4153,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +4166,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Frame) GetPart() isFrame_Part {
@@ -4072,7 +4342,7 @@ type Header struct {
 
 func (x *Header) Reset() {
 	*x = Header{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4084,7 +4354,7 @@ func (x *Header) String() string {
 func (*Header) ProtoMessage() {}
 
 func (x *Header) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4097,7 +4367,7 @@ func (x *Header) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Header.ProtoReflect.Descriptor instead.
 func (*Header) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Header) GetIncarnation() uint64 {
@@ -4189,7 +4459,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4201,7 +4471,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4214,7 +4484,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Answer) GetId() []byte {
@@ -4241,7 +4511,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4253,7 +4523,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4266,7 +4536,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ProposeRequest) GetCommand() []byte {
@@ -4288,7 +4558,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +4570,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4313,7 +4583,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ProposeResponse) GetResult() []byte {
@@ -4338,7 +4608,7 @@ type ReadRevisionRequest struct {
 
 func (x *ReadRevisionRequest) Reset() {
 	*x = ReadRevisionRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4350,7 +4620,7 @@ func (x *ReadRevisionRequest) String() string {
 func (*ReadRevisionRequest) ProtoMessage() {}
 
 func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4363,7 +4633,7 @@ func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionRequest.ProtoReflect.Descriptor instead.
 func (*ReadRevisionRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
 }
 
 type ReadRevisionResponse struct {
@@ -4375,7 +4645,7 @@ type ReadRevisionResponse struct {
 
 func (x *ReadRevisionResponse) Reset() {
 	*x = ReadRevisionResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4657,7 @@ func (x *ReadRevisionResponse) String() string {
 func (*ReadRevisionResponse) ProtoMessage() {}
 
 func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4670,7 @@ func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionResponse.ProtoReflect.Descriptor instead.
 func (*ReadRevisionResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ReadRevisionResponse) GetRevision() uint64 {
@@ -4418,7 +4688,7 @@ type ProgressRequest struct {
 
 func (x *ProgressRequest) Reset() {
 	*x = ProgressRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4430,7 +4700,7 @@ func (x *ProgressRequest) String() string {
 func (*ProgressRequest) ProtoMessage() {}
 
 func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4443,7 +4713,7 @@ func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressRequest.ProtoReflect.Descriptor instead.
 func (*ProgressRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
 }
 
 type ProgressResponse struct {
@@ -4455,7 +4725,7 @@ type ProgressResponse struct {
 
 func (x *ProgressResponse) Reset() {
 	*x = ProgressResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4467,7 +4737,7 @@ func (x *ProgressResponse) String() string {
 func (*ProgressResponse) ProtoMessage() {}
 
 func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4480,7 +4750,7 @@ func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressResponse.ProtoReflect.Descriptor instead.
 func (*ProgressResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ProgressResponse) GetSessions() []*SessionProgress {
@@ -4504,7 +4774,7 @@ type SessionProgress struct {
 
 func (x *SessionProgress) Reset() {
 	*x = SessionProgress{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4516,7 +4786,7 @@ func (x *SessionProgress) String() string {
 func (*SessionProgress) ProtoMessage() {}
 
 func (x *SessionProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4529,7 +4799,7 @@ func (x *SessionProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionProgress.ProtoReflect.Descriptor instead.
 func (*SessionProgress) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SessionProgress) GetSession() string {
@@ -4561,7 +4831,7 @@ type HearingRequest struct {
 
 func (x *HearingRequest) Reset() {
 	*x = HearingRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4573,7 +4843,7 @@ func (x *HearingRequest) String() string {
 func (*HearingRequest) ProtoMessage() {}
 
 func (x *HearingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4586,7 +4856,7 @@ func (x *HearingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingRequest.ProtoReflect.Descriptor instead.
 func (*HearingRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
 }
 
 // HearingResponse contains only durations on this server's monotonic clock, never times.
@@ -4610,7 +4880,7 @@ type HearingResponse struct {
 
 func (x *HearingResponse) Reset() {
 	*x = HearingResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4622,7 +4892,7 @@ func (x *HearingResponse) String() string {
 func (*HearingResponse) ProtoMessage() {}
 
 func (x *HearingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4635,7 +4905,7 @@ func (x *HearingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingResponse.ProtoReflect.Descriptor instead.
 func (*HearingResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *HearingResponse) GetUpMs() int64 {
@@ -4684,7 +4954,7 @@ type Checksum struct {
 
 func (x *Checksum) Reset() {
 	*x = Checksum{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4696,7 +4966,7 @@ func (x *Checksum) String() string {
 func (*Checksum) ProtoMessage() {}
 
 func (x *Checksum) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4709,7 +4979,7 @@ func (x *Checksum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checksum.ProtoReflect.Descriptor instead.
 func (*Checksum) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Checksum) GetRevision() uint64 {
@@ -4744,7 +5014,7 @@ type ConnectedMember struct {
 
 func (x *ConnectedMember) Reset() {
 	*x = ConnectedMember{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4756,7 +5026,7 @@ func (x *ConnectedMember) String() string {
 func (*ConnectedMember) ProtoMessage() {}
 
 func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4769,7 +5039,7 @@ func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectedMember.ProtoReflect.Descriptor instead.
 func (*ConnectedMember) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ConnectedMember) GetRole() string {
@@ -4827,7 +5097,7 @@ type ClusterHearing struct {
 
 func (x *ClusterHearing) Reset() {
 	*x = ClusterHearing{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4839,7 +5109,7 @@ func (x *ClusterHearing) String() string {
 func (*ClusterHearing) ProtoMessage() {}
 
 func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4852,7 +5122,7 @@ func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterHearing.ProtoReflect.Descriptor instead.
 func (*ClusterHearing) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ClusterHearing) GetCluster() string {
@@ -4886,7 +5156,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4898,7 +5168,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4911,7 +5181,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TransferLeadershipRequest) GetTo() string {
@@ -4929,7 +5199,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5211,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5224,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
 }
 
 type EnrolRequest struct {
@@ -4969,7 +5239,7 @@ type EnrolRequest struct {
 
 func (x *EnrolRequest) Reset() {
 	*x = EnrolRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4981,7 +5251,7 @@ func (x *EnrolRequest) String() string {
 func (*EnrolRequest) ProtoMessage() {}
 
 func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4994,7 +5264,7 @@ func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolRequest.ProtoReflect.Descriptor instead.
 func (*EnrolRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *EnrolRequest) GetServer() *Server {
@@ -5022,7 +5292,7 @@ type Expected struct {
 
 func (x *Expected) Reset() {
 	*x = Expected{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5034,7 +5304,7 @@ func (x *Expected) String() string {
 func (*Expected) ProtoMessage() {}
 
 func (x *Expected) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5047,7 +5317,7 @@ func (x *Expected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expected.ProtoReflect.Descriptor instead.
 func (*Expected) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Expected) GetName() string {
@@ -5084,7 +5354,7 @@ type EnrolResponse struct {
 
 func (x *EnrolResponse) Reset() {
 	*x = EnrolResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5096,7 +5366,7 @@ func (x *EnrolResponse) String() string {
 func (*EnrolResponse) ProtoMessage() {}
 
 func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5109,7 +5379,7 @@ func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolResponse.ProtoReflect.Descriptor instead.
 func (*EnrolResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *EnrolResponse) GetServer() *Server {
@@ -5165,7 +5435,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5177,7 +5447,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5190,7 +5460,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *JoinRequest) GetServer() *Server {
@@ -5217,7 +5487,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5499,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5512,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *JoinResponse) GetCluster() string {
@@ -5268,7 +5538,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5280,7 +5550,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5293,7 +5563,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AnnounceRequest) GetServer() *Server {
@@ -5313,7 +5583,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5325,7 +5595,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5338,7 +5608,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{71}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AnnounceResponse) GetStanding() Standing {
@@ -5360,7 +5630,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5372,7 +5642,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5385,7 +5655,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{72}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ChangeRequest) GetName() string {
@@ -5418,7 +5688,7 @@ type ChangeResponse struct {
 
 func (x *ChangeResponse) Reset() {
 	*x = ChangeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5430,7 +5700,7 @@ func (x *ChangeResponse) String() string {
 func (*ChangeResponse) ProtoMessage() {}
 
 func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5443,7 +5713,7 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{73}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ChangeResponse) GetMessage() string {
@@ -5461,7 +5731,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5473,7 +5743,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5486,7 +5756,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{74}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{77}
 }
 
 type MembersResponse struct {
@@ -5498,7 +5768,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5510,7 +5780,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5523,7 +5793,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{75}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MembersResponse) GetMembers() []*MemberState {
@@ -5551,7 +5821,7 @@ type MemberState struct {
 
 func (x *MemberState) Reset() {
 	*x = MemberState{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5563,7 +5833,7 @@ func (x *MemberState) String() string {
 func (*MemberState) ProtoMessage() {}
 
 func (x *MemberState) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5576,7 +5846,7 @@ func (x *MemberState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberState.ProtoReflect.Descriptor instead.
 func (*MemberState) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{76}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MemberState) GetServer() *Server {
@@ -5625,7 +5895,7 @@ var File_federation_intent_intentpb_intent_proto protoreflect.FileDescriptor
 
 const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
-	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xf0\x0f\n" +
+	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\x91\x11\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12-\n" +
 	"\x13proposed_at_unix_ms\x18\x02 \x01(\x03R\x10proposedAtUnixMs\x122\n" +
@@ -5665,8 +5935,28 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
 	"step_shift\x18\x1e \x01(\v2\x1b.pentad.intent.v1.StepShiftH\x00R\tstepShift\x12B\n" +
 	"\fdecide_shift\x18\x1f \x01(\v2\x1d.pentad.intent.v1.DecideShiftH\x00R\vdecideShift\x12B\n" +
-	"\fset_measured\x18  \x01(\v2\x1d.pentad.intent.v1.SetMeasuredH\x00R\vsetMeasuredB\v\n" +
-	"\toperation\"\x9b\x01\n" +
+	"\fset_measured\x18  \x01(\v2\x1d.pentad.intent.v1.SetMeasuredH\x00R\vsetMeasured\x12E\n" +
+	"\rupdate_status\x18\" \x01(\v2\x1e.pentad.intent.v1.UpdateStatusH\x00R\fupdateStatus\x12)\n" +
+	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x12-\n" +
+	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actorB\v\n" +
+	"\toperation\"3\n" +
+	"\x05Actor\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06groups\x18\x02 \x03(\tR\x06groups\"\xcf\x01\n" +
+	"\fUpdateStatus\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x03 \x01(\tR\x03uid\x12'\n" +
+	"\x0fexpect_revision\x18\x04 \x01(\x04R\x0eexpectRevision\x12\x16\n" +
+	"\x06status\x18\x05 \x01(\fR\x06status\x12.\n" +
+	"\x05owned\x18\x06 \x03(\v2\x18.pentad.intent.v1.CreateR\x05owned\x12\x14\n" +
+	"\x05waits\x18\a \x01(\bR\x05waits\"k\n" +
+	"\x03Act\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x03 \x01(\tR\x03uid\x12\x16\n" +
+	"\x06action\x18\x04 \x01(\tR\x06action\x12\x12\n" +
+	"\x04body\x18\x05 \x01(\fR\x04body\"\x9b\x01\n" +
 	"\tStepShift\x12\x14\n" +
 	"\x05shift\x18\x01 \x01(\tR\x05shift\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x1a\n" +
@@ -6061,190 +6351,197 @@ func file_federation_intent_intentpb_intent_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_intent_intentpb_intent_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
+var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
 var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(Holder)(0),                        // 0: pentad.intent.v1.Holder
 	(Standing)(0),                      // 1: pentad.intent.v1.Standing
 	(Order)(0),                         // 2: pentad.intent.v1.Order
 	(*Command)(nil),                    // 3: pentad.intent.v1.Command
-	(*StepShift)(nil),                  // 4: pentad.intent.v1.StepShift
-	(*DecideShift)(nil),                // 5: pentad.intent.v1.DecideShift
-	(*Create)(nil),                     // 6: pentad.intent.v1.Create
-	(*Update)(nil),                     // 7: pentad.intent.v1.Update
-	(*Delete)(nil),                     // 8: pentad.intent.v1.Delete
-	(*Approve)(nil),                    // 9: pentad.intent.v1.Approve
-	(*Abort)(nil),                      // 10: pentad.intent.v1.Abort
-	(*Freeze)(nil),                     // 11: pentad.intent.v1.Freeze
-	(*AckFreeze)(nil),                  // 12: pentad.intent.v1.AckFreeze
-	(*FreezeAck)(nil),                  // 13: pentad.intent.v1.FreezeAck
-	(*WaitedOut)(nil),                  // 14: pentad.intent.v1.WaitedOut
-	(*StoreReports)(nil),               // 15: pentad.intent.v1.StoreReports
-	(*StoreReport)(nil),                // 16: pentad.intent.v1.StoreReport
-	(*Commit)(nil),                     // 17: pentad.intent.v1.Commit
-	(*Converged)(nil),                  // 18: pentad.intent.v1.Converged
-	(*OpenSession)(nil),                // 19: pentad.intent.v1.OpenSession
-	(*CloseSession)(nil),               // 20: pentad.intent.v1.CloseSession
-	(*RemoveSession)(nil),              // 21: pentad.intent.v1.RemoveSession
-	(*Session)(nil),                    // 22: pentad.intent.v1.Session
-	(*Server)(nil),                     // 23: pentad.intent.v1.Server
-	(*SetServer)(nil),                  // 24: pentad.intent.v1.SetServer
-	(*JoinServer)(nil),                 // 25: pentad.intent.v1.JoinServer
-	(*RemoveServer)(nil),               // 26: pentad.intent.v1.RemoveServer
-	(*CreateToken)(nil),                // 27: pentad.intent.v1.CreateToken
-	(*Token)(nil),                      // 28: pentad.intent.v1.Token
-	(*RevokeToken)(nil),                // 29: pentad.intent.v1.RevokeToken
-	(*CreateInvitation)(nil),           // 30: pentad.intent.v1.CreateInvitation
-	(*Invitation)(nil),                 // 31: pentad.intent.v1.Invitation
-	(*NoteCertificate)(nil),            // 32: pentad.intent.v1.NoteCertificate
-	(*Certificate)(nil),                // 33: pentad.intent.v1.Certificate
-	(*UseCertificate)(nil),             // 34: pentad.intent.v1.UseCertificate
-	(*SetRevocation)(nil),              // 35: pentad.intent.v1.SetRevocation
-	(*Identity)(nil),                   // 36: pentad.intent.v1.Identity
-	(*RaiseLevel)(nil),                 // 37: pentad.intent.v1.RaiseLevel
-	(*SetLiveness)(nil),                // 38: pentad.intent.v1.SetLiveness
-	(*Held)(nil),                       // 39: pentad.intent.v1.Held
-	(*ClusterLiveness)(nil),            // 40: pentad.intent.v1.ClusterLiveness
-	(*SetConditions)(nil),              // 41: pentad.intent.v1.SetConditions
-	(*ReportedCondition)(nil),          // 42: pentad.intent.v1.ReportedCondition
-	(*SetMeasured)(nil),                // 43: pentad.intent.v1.SetMeasured
-	(*Measurement)(nil),                // 44: pentad.intent.v1.Measurement
-	(*MeasuredLoss)(nil),               // 45: pentad.intent.v1.MeasuredLoss
-	(*EstimatedLoss)(nil),              // 46: pentad.intent.v1.EstimatedLoss
-	(*Reconcile)(nil),                  // 47: pentad.intent.v1.Reconcile
-	(*Result)(nil),                     // 48: pentad.intent.v1.Result
-	(*Object)(nil),                     // 49: pentad.intent.v1.Object
-	(*FieldError)(nil),                 // 50: pentad.intent.v1.FieldError
-	(*Frame)(nil),                      // 51: pentad.intent.v1.Frame
-	(*Header)(nil),                     // 52: pentad.intent.v1.Header
-	(*Answer)(nil),                     // 53: pentad.intent.v1.Answer
-	(*ProposeRequest)(nil),             // 54: pentad.intent.v1.ProposeRequest
-	(*ProposeResponse)(nil),            // 55: pentad.intent.v1.ProposeResponse
-	(*ReadRevisionRequest)(nil),        // 56: pentad.intent.v1.ReadRevisionRequest
-	(*ReadRevisionResponse)(nil),       // 57: pentad.intent.v1.ReadRevisionResponse
-	(*ProgressRequest)(nil),            // 58: pentad.intent.v1.ProgressRequest
-	(*ProgressResponse)(nil),           // 59: pentad.intent.v1.ProgressResponse
-	(*SessionProgress)(nil),            // 60: pentad.intent.v1.SessionProgress
-	(*HearingRequest)(nil),             // 61: pentad.intent.v1.HearingRequest
-	(*HearingResponse)(nil),            // 62: pentad.intent.v1.HearingResponse
-	(*Checksum)(nil),                   // 63: pentad.intent.v1.Checksum
-	(*ConnectedMember)(nil),            // 64: pentad.intent.v1.ConnectedMember
-	(*ClusterHearing)(nil),             // 65: pentad.intent.v1.ClusterHearing
-	(*TransferLeadershipRequest)(nil),  // 66: pentad.intent.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 67: pentad.intent.v1.TransferLeadershipResponse
-	(*EnrolRequest)(nil),               // 68: pentad.intent.v1.EnrolRequest
-	(*Expected)(nil),                   // 69: pentad.intent.v1.Expected
-	(*EnrolResponse)(nil),              // 70: pentad.intent.v1.EnrolResponse
-	(*JoinRequest)(nil),                // 71: pentad.intent.v1.JoinRequest
-	(*JoinResponse)(nil),               // 72: pentad.intent.v1.JoinResponse
-	(*AnnounceRequest)(nil),            // 73: pentad.intent.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),           // 74: pentad.intent.v1.AnnounceResponse
-	(*ChangeRequest)(nil),              // 75: pentad.intent.v1.ChangeRequest
-	(*ChangeResponse)(nil),             // 76: pentad.intent.v1.ChangeResponse
-	(*MembersRequest)(nil),             // 77: pentad.intent.v1.MembersRequest
-	(*MembersResponse)(nil),            // 78: pentad.intent.v1.MembersResponse
-	(*MemberState)(nil),                // 79: pentad.intent.v1.MemberState
-	nil,                                // 80: pentad.intent.v1.EnrolResponse.RosterEntry
-	nil,                                // 81: pentad.intent.v1.JoinResponse.RosterEntry
+	(*Actor)(nil),                      // 4: pentad.intent.v1.Actor
+	(*UpdateStatus)(nil),               // 5: pentad.intent.v1.UpdateStatus
+	(*Act)(nil),                        // 6: pentad.intent.v1.Act
+	(*StepShift)(nil),                  // 7: pentad.intent.v1.StepShift
+	(*DecideShift)(nil),                // 8: pentad.intent.v1.DecideShift
+	(*Create)(nil),                     // 9: pentad.intent.v1.Create
+	(*Update)(nil),                     // 10: pentad.intent.v1.Update
+	(*Delete)(nil),                     // 11: pentad.intent.v1.Delete
+	(*Approve)(nil),                    // 12: pentad.intent.v1.Approve
+	(*Abort)(nil),                      // 13: pentad.intent.v1.Abort
+	(*Freeze)(nil),                     // 14: pentad.intent.v1.Freeze
+	(*AckFreeze)(nil),                  // 15: pentad.intent.v1.AckFreeze
+	(*FreezeAck)(nil),                  // 16: pentad.intent.v1.FreezeAck
+	(*WaitedOut)(nil),                  // 17: pentad.intent.v1.WaitedOut
+	(*StoreReports)(nil),               // 18: pentad.intent.v1.StoreReports
+	(*StoreReport)(nil),                // 19: pentad.intent.v1.StoreReport
+	(*Commit)(nil),                     // 20: pentad.intent.v1.Commit
+	(*Converged)(nil),                  // 21: pentad.intent.v1.Converged
+	(*OpenSession)(nil),                // 22: pentad.intent.v1.OpenSession
+	(*CloseSession)(nil),               // 23: pentad.intent.v1.CloseSession
+	(*RemoveSession)(nil),              // 24: pentad.intent.v1.RemoveSession
+	(*Session)(nil),                    // 25: pentad.intent.v1.Session
+	(*Server)(nil),                     // 26: pentad.intent.v1.Server
+	(*SetServer)(nil),                  // 27: pentad.intent.v1.SetServer
+	(*JoinServer)(nil),                 // 28: pentad.intent.v1.JoinServer
+	(*RemoveServer)(nil),               // 29: pentad.intent.v1.RemoveServer
+	(*CreateToken)(nil),                // 30: pentad.intent.v1.CreateToken
+	(*Token)(nil),                      // 31: pentad.intent.v1.Token
+	(*RevokeToken)(nil),                // 32: pentad.intent.v1.RevokeToken
+	(*CreateInvitation)(nil),           // 33: pentad.intent.v1.CreateInvitation
+	(*Invitation)(nil),                 // 34: pentad.intent.v1.Invitation
+	(*NoteCertificate)(nil),            // 35: pentad.intent.v1.NoteCertificate
+	(*Certificate)(nil),                // 36: pentad.intent.v1.Certificate
+	(*UseCertificate)(nil),             // 37: pentad.intent.v1.UseCertificate
+	(*SetRevocation)(nil),              // 38: pentad.intent.v1.SetRevocation
+	(*Identity)(nil),                   // 39: pentad.intent.v1.Identity
+	(*RaiseLevel)(nil),                 // 40: pentad.intent.v1.RaiseLevel
+	(*SetLiveness)(nil),                // 41: pentad.intent.v1.SetLiveness
+	(*Held)(nil),                       // 42: pentad.intent.v1.Held
+	(*ClusterLiveness)(nil),            // 43: pentad.intent.v1.ClusterLiveness
+	(*SetConditions)(nil),              // 44: pentad.intent.v1.SetConditions
+	(*ReportedCondition)(nil),          // 45: pentad.intent.v1.ReportedCondition
+	(*SetMeasured)(nil),                // 46: pentad.intent.v1.SetMeasured
+	(*Measurement)(nil),                // 47: pentad.intent.v1.Measurement
+	(*MeasuredLoss)(nil),               // 48: pentad.intent.v1.MeasuredLoss
+	(*EstimatedLoss)(nil),              // 49: pentad.intent.v1.EstimatedLoss
+	(*Reconcile)(nil),                  // 50: pentad.intent.v1.Reconcile
+	(*Result)(nil),                     // 51: pentad.intent.v1.Result
+	(*Object)(nil),                     // 52: pentad.intent.v1.Object
+	(*FieldError)(nil),                 // 53: pentad.intent.v1.FieldError
+	(*Frame)(nil),                      // 54: pentad.intent.v1.Frame
+	(*Header)(nil),                     // 55: pentad.intent.v1.Header
+	(*Answer)(nil),                     // 56: pentad.intent.v1.Answer
+	(*ProposeRequest)(nil),             // 57: pentad.intent.v1.ProposeRequest
+	(*ProposeResponse)(nil),            // 58: pentad.intent.v1.ProposeResponse
+	(*ReadRevisionRequest)(nil),        // 59: pentad.intent.v1.ReadRevisionRequest
+	(*ReadRevisionResponse)(nil),       // 60: pentad.intent.v1.ReadRevisionResponse
+	(*ProgressRequest)(nil),            // 61: pentad.intent.v1.ProgressRequest
+	(*ProgressResponse)(nil),           // 62: pentad.intent.v1.ProgressResponse
+	(*SessionProgress)(nil),            // 63: pentad.intent.v1.SessionProgress
+	(*HearingRequest)(nil),             // 64: pentad.intent.v1.HearingRequest
+	(*HearingResponse)(nil),            // 65: pentad.intent.v1.HearingResponse
+	(*Checksum)(nil),                   // 66: pentad.intent.v1.Checksum
+	(*ConnectedMember)(nil),            // 67: pentad.intent.v1.ConnectedMember
+	(*ClusterHearing)(nil),             // 68: pentad.intent.v1.ClusterHearing
+	(*TransferLeadershipRequest)(nil),  // 69: pentad.intent.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 70: pentad.intent.v1.TransferLeadershipResponse
+	(*EnrolRequest)(nil),               // 71: pentad.intent.v1.EnrolRequest
+	(*Expected)(nil),                   // 72: pentad.intent.v1.Expected
+	(*EnrolResponse)(nil),              // 73: pentad.intent.v1.EnrolResponse
+	(*JoinRequest)(nil),                // 74: pentad.intent.v1.JoinRequest
+	(*JoinResponse)(nil),               // 75: pentad.intent.v1.JoinResponse
+	(*AnnounceRequest)(nil),            // 76: pentad.intent.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),           // 77: pentad.intent.v1.AnnounceResponse
+	(*ChangeRequest)(nil),              // 78: pentad.intent.v1.ChangeRequest
+	(*ChangeResponse)(nil),             // 79: pentad.intent.v1.ChangeResponse
+	(*MembersRequest)(nil),             // 80: pentad.intent.v1.MembersRequest
+	(*MembersResponse)(nil),            // 81: pentad.intent.v1.MembersResponse
+	(*MemberState)(nil),                // 82: pentad.intent.v1.MemberState
+	nil,                                // 83: pentad.intent.v1.EnrolResponse.RosterEntry
+	nil,                                // 84: pentad.intent.v1.JoinResponse.RosterEntry
 }
 var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
-	6,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
-	7,  // 1: pentad.intent.v1.Command.update:type_name -> pentad.intent.v1.Update
-	8,  // 2: pentad.intent.v1.Command.delete:type_name -> pentad.intent.v1.Delete
-	9,  // 3: pentad.intent.v1.Command.approve:type_name -> pentad.intent.v1.Approve
-	10, // 4: pentad.intent.v1.Command.abort:type_name -> pentad.intent.v1.Abort
-	11, // 5: pentad.intent.v1.Command.freeze:type_name -> pentad.intent.v1.Freeze
-	12, // 6: pentad.intent.v1.Command.ack_freeze:type_name -> pentad.intent.v1.AckFreeze
-	14, // 7: pentad.intent.v1.Command.waited_out:type_name -> pentad.intent.v1.WaitedOut
-	15, // 8: pentad.intent.v1.Command.store_reports:type_name -> pentad.intent.v1.StoreReports
-	17, // 9: pentad.intent.v1.Command.commit:type_name -> pentad.intent.v1.Commit
-	18, // 10: pentad.intent.v1.Command.converged:type_name -> pentad.intent.v1.Converged
-	19, // 11: pentad.intent.v1.Command.open_session:type_name -> pentad.intent.v1.OpenSession
-	20, // 12: pentad.intent.v1.Command.close_session:type_name -> pentad.intent.v1.CloseSession
-	21, // 13: pentad.intent.v1.Command.remove_session:type_name -> pentad.intent.v1.RemoveSession
-	24, // 14: pentad.intent.v1.Command.set_server:type_name -> pentad.intent.v1.SetServer
-	25, // 15: pentad.intent.v1.Command.join_server:type_name -> pentad.intent.v1.JoinServer
-	26, // 16: pentad.intent.v1.Command.remove_server:type_name -> pentad.intent.v1.RemoveServer
-	27, // 17: pentad.intent.v1.Command.create_token:type_name -> pentad.intent.v1.CreateToken
-	37, // 18: pentad.intent.v1.Command.raise_level:type_name -> pentad.intent.v1.RaiseLevel
-	38, // 19: pentad.intent.v1.Command.set_liveness:type_name -> pentad.intent.v1.SetLiveness
-	47, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
-	29, // 21: pentad.intent.v1.Command.revoke_token:type_name -> pentad.intent.v1.RevokeToken
-	41, // 22: pentad.intent.v1.Command.set_conditions:type_name -> pentad.intent.v1.SetConditions
-	30, // 23: pentad.intent.v1.Command.create_invitation:type_name -> pentad.intent.v1.CreateInvitation
-	32, // 24: pentad.intent.v1.Command.note_certificate:type_name -> pentad.intent.v1.NoteCertificate
-	34, // 25: pentad.intent.v1.Command.use_certificate:type_name -> pentad.intent.v1.UseCertificate
-	35, // 26: pentad.intent.v1.Command.set_revocation:type_name -> pentad.intent.v1.SetRevocation
-	4,  // 27: pentad.intent.v1.Command.step_shift:type_name -> pentad.intent.v1.StepShift
-	5,  // 28: pentad.intent.v1.Command.decide_shift:type_name -> pentad.intent.v1.DecideShift
-	43, // 29: pentad.intent.v1.Command.set_measured:type_name -> pentad.intent.v1.SetMeasured
-	13, // 30: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
-	16, // 31: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
-	22, // 32: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
-	0,  // 33: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
-	23, // 34: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
-	23, // 35: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
-	31, // 36: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
-	33, // 37: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
-	33, // 38: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
-	33, // 39: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
-	40, // 40: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
-	39, // 41: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
-	42, // 42: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
-	44, // 43: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
-	45, // 44: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
-	46, // 45: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
-	49, // 46: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
-	50, // 47: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
-	52, // 48: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
-	49, // 49: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
-	53, // 50: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
-	23, // 51: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
-	28, // 52: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
-	40, // 53: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
-	31, // 54: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
-	36, // 55: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
-	60, // 56: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
-	65, // 57: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
-	64, // 58: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
-	63, // 59: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
-	23, // 60: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
-	69, // 61: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
-	23, // 62: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
-	69, // 63: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
-	80, // 64: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
-	1,  // 65: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
-	23, // 66: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
-	81, // 67: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
-	23, // 68: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
-	1,  // 69: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
-	2,  // 70: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	79, // 71: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	23, // 72: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	54, // 73: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	56, // 74: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	58, // 75: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	61, // 76: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	66, // 77: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	68, // 78: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	71, // 79: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	73, // 80: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	75, // 81: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	77, // 82: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	55, // 83: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	57, // 84: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	59, // 85: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	62, // 86: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	67, // 87: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	70, // 88: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	72, // 89: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	74, // 90: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	76, // 91: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	78, // 92: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	83, // [83:93] is the sub-list for method output_type
-	73, // [73:83] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	9,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
+	10, // 1: pentad.intent.v1.Command.update:type_name -> pentad.intent.v1.Update
+	11, // 2: pentad.intent.v1.Command.delete:type_name -> pentad.intent.v1.Delete
+	12, // 3: pentad.intent.v1.Command.approve:type_name -> pentad.intent.v1.Approve
+	13, // 4: pentad.intent.v1.Command.abort:type_name -> pentad.intent.v1.Abort
+	14, // 5: pentad.intent.v1.Command.freeze:type_name -> pentad.intent.v1.Freeze
+	15, // 6: pentad.intent.v1.Command.ack_freeze:type_name -> pentad.intent.v1.AckFreeze
+	17, // 7: pentad.intent.v1.Command.waited_out:type_name -> pentad.intent.v1.WaitedOut
+	18, // 8: pentad.intent.v1.Command.store_reports:type_name -> pentad.intent.v1.StoreReports
+	20, // 9: pentad.intent.v1.Command.commit:type_name -> pentad.intent.v1.Commit
+	21, // 10: pentad.intent.v1.Command.converged:type_name -> pentad.intent.v1.Converged
+	22, // 11: pentad.intent.v1.Command.open_session:type_name -> pentad.intent.v1.OpenSession
+	23, // 12: pentad.intent.v1.Command.close_session:type_name -> pentad.intent.v1.CloseSession
+	24, // 13: pentad.intent.v1.Command.remove_session:type_name -> pentad.intent.v1.RemoveSession
+	27, // 14: pentad.intent.v1.Command.set_server:type_name -> pentad.intent.v1.SetServer
+	28, // 15: pentad.intent.v1.Command.join_server:type_name -> pentad.intent.v1.JoinServer
+	29, // 16: pentad.intent.v1.Command.remove_server:type_name -> pentad.intent.v1.RemoveServer
+	30, // 17: pentad.intent.v1.Command.create_token:type_name -> pentad.intent.v1.CreateToken
+	40, // 18: pentad.intent.v1.Command.raise_level:type_name -> pentad.intent.v1.RaiseLevel
+	41, // 19: pentad.intent.v1.Command.set_liveness:type_name -> pentad.intent.v1.SetLiveness
+	50, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
+	32, // 21: pentad.intent.v1.Command.revoke_token:type_name -> pentad.intent.v1.RevokeToken
+	44, // 22: pentad.intent.v1.Command.set_conditions:type_name -> pentad.intent.v1.SetConditions
+	33, // 23: pentad.intent.v1.Command.create_invitation:type_name -> pentad.intent.v1.CreateInvitation
+	35, // 24: pentad.intent.v1.Command.note_certificate:type_name -> pentad.intent.v1.NoteCertificate
+	37, // 25: pentad.intent.v1.Command.use_certificate:type_name -> pentad.intent.v1.UseCertificate
+	38, // 26: pentad.intent.v1.Command.set_revocation:type_name -> pentad.intent.v1.SetRevocation
+	7,  // 27: pentad.intent.v1.Command.step_shift:type_name -> pentad.intent.v1.StepShift
+	8,  // 28: pentad.intent.v1.Command.decide_shift:type_name -> pentad.intent.v1.DecideShift
+	46, // 29: pentad.intent.v1.Command.set_measured:type_name -> pentad.intent.v1.SetMeasured
+	5,  // 30: pentad.intent.v1.Command.update_status:type_name -> pentad.intent.v1.UpdateStatus
+	6,  // 31: pentad.intent.v1.Command.act:type_name -> pentad.intent.v1.Act
+	4,  // 32: pentad.intent.v1.Command.actor:type_name -> pentad.intent.v1.Actor
+	9,  // 33: pentad.intent.v1.UpdateStatus.owned:type_name -> pentad.intent.v1.Create
+	16, // 34: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
+	19, // 35: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
+	25, // 36: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
+	0,  // 37: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
+	26, // 38: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
+	26, // 39: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
+	34, // 40: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
+	36, // 41: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
+	36, // 42: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
+	36, // 43: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
+	43, // 44: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
+	42, // 45: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
+	45, // 46: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
+	47, // 47: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
+	48, // 48: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
+	49, // 49: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
+	52, // 50: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
+	53, // 51: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
+	55, // 52: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
+	52, // 53: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
+	56, // 54: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
+	26, // 55: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
+	31, // 56: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
+	43, // 57: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
+	34, // 58: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
+	39, // 59: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
+	63, // 60: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
+	68, // 61: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
+	67, // 62: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
+	66, // 63: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
+	26, // 64: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
+	72, // 65: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
+	26, // 66: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
+	72, // 67: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
+	83, // 68: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
+	1,  // 69: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
+	26, // 70: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
+	84, // 71: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
+	26, // 72: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
+	1,  // 73: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
+	2,  // 74: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
+	82, // 75: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	26, // 76: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	57, // 77: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	59, // 78: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	61, // 79: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	64, // 80: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	69, // 81: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	71, // 82: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	74, // 83: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	76, // 84: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	78, // 85: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	80, // 86: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	58, // 87: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	60, // 88: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	62, // 89: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	65, // 90: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	70, // 91: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	73, // 92: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	75, // 93: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	77, // 94: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	79, // 95: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	81, // 96: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	87, // [87:97] is the sub-list for method output_type
+	77, // [77:87] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
@@ -6283,9 +6580,11 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Command_StepShift)(nil),
 		(*Command_DecideShift)(nil),
 		(*Command_SetMeasured)(nil),
+		(*Command_UpdateStatus)(nil),
+		(*Command_Act)(nil),
 	}
-	file_federation_intent_intentpb_intent_proto_msgTypes[41].OneofWrappers = []any{}
-	file_federation_intent_intentpb_intent_proto_msgTypes[48].OneofWrappers = []any{
+	file_federation_intent_intentpb_intent_proto_msgTypes[44].OneofWrappers = []any{}
+	file_federation_intent_intentpb_intent_proto_msgTypes[51].OneofWrappers = []any{
 		(*Frame_Header)(nil),
 		(*Frame_Object)(nil),
 		(*Frame_Answer)(nil),
@@ -6302,7 +6601,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_intent_intentpb_intent_proto_rawDesc), len(file_federation_intent_intentpb_intent_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   79,
+			NumMessages:   82,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1,4 +1,4 @@
-package shifts
+package trafficshift
 
 import (
 	"maps"
@@ -7,7 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -21,7 +21,7 @@ const maxServices = 300
 
 // sampler collects what a server knows about the services of shifts.
 type sampler struct {
-	cfg Config
+	cfg contract.Env
 	// follower is nil while there is no shift.
 	follower *survey.Follower
 	// policies and callers are those of the declared objects at revision.
@@ -40,7 +40,7 @@ func (s *sampler) close() {
 }
 
 // sample returns a sample for each shift.
-func (s *sampler) sample(view intent.View, live []*v1alpha1.TrafficShift) (all []shift.Sample) {
+func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all []shift.Sample) {
 	if len(live) == 0 {
 		s.close()
 		return nil
@@ -75,7 +75,7 @@ func (s *sampler) sample(view intent.View, live []*v1alpha1.TrafficShift) (all [
 	return all
 }
 
-func (s *sampler) readDeclared(view intent.View) {
+func (s *sampler) readDeclared(view contract.View) {
 	if s.policies != nil && s.revision == view.Revision() {
 		return
 	}
@@ -187,16 +187,16 @@ func (s *sampler) report(cluster string, o *v1alpha1.TrafficShift) *modelpb.Shif
 }
 
 // others returns what other shifts and switchovers mean for a shift.
-func others(view intent.View, o *v1alpha1.TrafficShift) shift.Others {
-	found := shift.Others{Ownership: view.Ownership(), Shift: intent.Rival(view.Lookup(), o)}
+func others(view contract.View, o *v1alpha1.TrafficShift) shift.Others {
+	found := shift.Others{Ownership: view.Ownership(), Shift: Rival(view.Lookup(), o)}
 	for s := range view.Lookup().Switchovers() {
 		urgent := s.Status.Phase == v1alpha1.PhasePlanned && s.Spec.Mode == v1alpha1.SwitchoverDisaster && !s.Spec.DryRun &&
-			time.Now().Before(intent.Deadline(s))
+			time.Now().Before(view.Deadline(s))
 		if s.Name != o.Status.Shards.Switchover && (urgent || s.Status.Phase.Running()) {
 			found.Switchover = s.Name
 		}
 	}
-	if _, errs := intent.PlanShift(view, nextMoves(o)); len(errs) > 0 {
+	if _, errs := Plan(view, nextMoves(o)); len(errs) > 0 {
 		found.Unmovable = errs[0].ErrorBody()
 	}
 	return found

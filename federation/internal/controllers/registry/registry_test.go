@@ -1,8 +1,7 @@
-package controller
+package registry
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"testing"
 	"time"
@@ -11,19 +10,10 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
-
-// declaredRegistry is an estate that contains a single Registry.
-type declaredRegistry struct {
-	v1alpha1.Lookup
-	registry *v1alpha1.Registry
-}
-
-func (d declaredRegistry) Registries() iter.Seq[*v1alpha1.Registry] {
-	return slices.Values([]*v1alpha1.Registry{d.registry})
-}
 
 // The agent needs 8 seconds for its first list, and then reports another count every second.
 func TestABusyRegistryIsWrittenOnceAMinute(t *testing.T) {
@@ -41,7 +31,7 @@ func TestABusyRegistryIsWrittenOnceAMinute(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	writer := &reporter{}
+	reconcile := open(contract.Env{Feeds: feeds, Connected: func(string) (bool, bool) { return true, true }}).NewReconciler()
 	for second := range 100 {
 		if second >= 8 {
 			value, _ := model.Encode(&modelpb.RegistryReport{Registry: "old", Uid: "u", Import: &modelpb.ImportReport{
@@ -52,9 +42,17 @@ func TestABusyRegistryIsWrittenOnceAMinute(t *testing.T) {
 			}
 		}
 		now := created.Add(time.Duration(second) * time.Second)
-		for _, c := range writer.report(now, registryObservations(declaredRegistry{registry: r}, heardBy(1, 5), feeds, now)) {
-			got = append(got, fmt.Sprint(c.GetType(), " ", c.GetReason(), ": ", c.GetMessage()))
-			v1alpha1.SetReported(r, metav1.Condition{Type: c.GetType(), Status: metav1.ConditionTrue, Reason: c.GetReason(), Message: c.GetMessage()}, now)
+		result, err := reconcile(t.Context(), contract.Request[*v1alpha1.Registry]{Object: r, Now: now})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if status, ok := result.Status.(*v1alpha1.RegistryStatus); ok {
+			for _, c := range status.Conditions {
+				got = append(got, fmt.Sprint(c.Type, " ", c.Reason, ": ", c.Message))
+			}
+			if errs := step(nil, r, contract.Step[*v1alpha1.Registry]{Proposed: &v1alpha1.Registry{Status: *status}, At: now}); len(errs) > 0 {
+				t.Fatal(errs)
+			}
 		}
 	}
 	want := []string{"Imported Synced: a imports 13 instances of 2 services", "Imported Synced: a imports 73 instances of 2 services"}

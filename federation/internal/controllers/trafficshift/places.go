@@ -1,4 +1,4 @@
-package shifts
+package trafficshift
 
 import (
 	"slices"

@@ -1,0 +1,100 @@
+// Package conditions decides when the leader writes a condition that follows from reports, so that changing reports don't fill the log.
+package conditions
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent/intentpb"
+)
+
+const (
+	// MaxMessage is the largest length of a reported message, in bytes.
+	MaxMessage = 4 << 10
+	// conditionDelay is how long an observation must stay the same before it is written as a condition.
+	conditionDelay = 5 * time.Second
+	// conditionInterval is the shortest time between two changes of one object's reported conditions. Every change is
+	// an entry in the log (rule 10 of intent).
+	conditionInterval = time.Minute
+	// maxReported limits the conditions in one entry, so that it stays below 1 MiB with the longest messages. The others follow in the next
+	// rounds.
+	maxReported = 200
+)
+
+// Observation is a condition that an object should have, according to the latest reports of servers and agents.
+type Observation struct {
+	Object v1alpha1.Object
+	// Shown holds the object's present conditions.
+	Shown []metav1.Condition
+	// Condition is the observed condition, without a transition time.
+	Condition metav1.Condition
+	// Implied is true if an object that lacks the condition means the same.
+	Implied bool
+}
+
+// Reporter remembers, for one leadership term, which observed conditions differ from the objects' conditions.
+type Reporter struct {
+	// since records, by object and condition type, since when every round has made the same observation. written
+	// records, by uid, when an object's conditions were last reported.
+	since   map[string]held
+	written map[string]time.Time
+}
+
+// held is an observed status and reason, and the time of the first observation. The message may change in between.
+type held struct {
+	what string
+	from time.Time
+}
+
+// Report returns the conditions that are due to be written.
+func (r *Reporter) Report(now time.Time, observed []Observation) []*intentpb.ReportedCondition {
+	since, written := map[string]held{}, map[string]time.Time{}
+	var due []*intentpb.ReportedCondition
+	for _, o := range observed {
+		uid, c := string(o.Object.GetUID()), o.Condition
+		last, ok := r.written[uid]
+		if ok {
+			written[uid] = last
+		}
+		shown := meta.FindStatusCondition(o.Shown, c.Type)
+		if shown == nil && o.Implied ||
+			shown != nil && shown.Status == c.Status && shown.Reason == c.Reason && shown.Message == c.Message {
+			continue
+		}
+		if shown != nil && shown.LastTransitionTime.After(last) {
+			last = shown.LastTransitionTime.Time // written by another leader
+		}
+		at, what := uid+"/"+c.Type, string(c.Status)+" "+c.Reason
+		since[at] = held{what, now}
+		if before := r.since[at]; before.what == what {
+			since[at] = before
+		}
+		if now.Sub(since[at].from) < conditionDelay || now.Sub(last) < conditionInterval || len(due) == maxReported {
+			continue
+		}
+		due = append(due, &intentpb.ReportedCondition{
+			Kind: v1alpha1.KindOf(o.Object), Name: o.Object.GetName(), Uid: uid, Type: c.Type,
+			IsTrue: c.Status == metav1.ConditionTrue, Reason: c.Reason, Message: c.Message,
+		})
+	}
+	for _, c := range due {
+		written[c.GetUid()] = now
+	}
+	r.since, r.written = since, written
+	return due
+}
+
+// Of returns reported conditions in the form of a status, without times.
+func Of(reported []*intentpb.ReportedCondition) (all []metav1.Condition) {
+	for _, r := range reported {
+		c := metav1.Condition{Type: r.GetType(), Status: metav1.ConditionFalse, Reason: r.GetReason(), Message: r.GetMessage()}
+		if r.GetIsTrue() {
+			c.Status = metav1.ConditionTrue
+		}
+		all = append(all, c)
+	}
+	return all
+}

@@ -1,0 +1,153 @@
+// Package contract defines what a kind that acts gives to the state machine and to the leader. See docs/contributing/kinds.md.
+package contract
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/unitization/switchover"
+)
+
+// Level is the level of the estate from which the commands UpdateStatus and Act, actors and owner references exist.
+const Level = 5
+
+// Kind is the behaviour of a kind that acts. O is a pointer to its type.
+//
+// The functions from Admit to Records are its rules. They run in the state machine of every server, so they must be pure: no clock,
+// no random numbers, no I/O. Admit, Step and Act get a copy of the object and write its status. An error refuses the whole command.
+type Kind[O v1alpha1.Object] struct {
+	// Admit checks a declaration against the state, and writes the first status. old is nil for a creation. Admit may be nil, and
+	// must be if the description derives the status.
+	Admit func(v View, object, old O, at time.Time) field.ErrorList
+	// Step checks a status that the leader proposes, and copies what it accepts into object. It must be set.
+	Step func(v View, object O, step Step[O]) field.ErrorList
+	// Own checks an object that a step creates. owner is as it was before the step. If Own returns an approver, the same entry
+	// approves the new Switchover. Own may be nil.
+	Own func(v View, owner O, owned v1alpha1.Object) (approver string, errs field.ErrorList)
+	// Act carries out an action of the description. If it leaves the status as it is, nothing is written.
+	Act func(v View, object O, action Action) field.ErrorList
+	// Records returns the object's records in the intent feed. It may be nil.
+	Records func(O) []feed.Change
+	// Owns has the kinds of the objects that steps may create, and what happens to them when the owner is deleted.
+	Owns map[string]Fate
+
+	// Open returns the controller of one server. It must be set.
+	Open func(Env) Controller[O]
+	// Watches names other kinds. A change of any of their objects reconciles all objects of this kind. A change of an owned object
+	// always reconciles its owner.
+	Watches []string
+	// Report is a kind of record in the agents' reports, or empty. A change of one reconciles the object that its key names.
+	Report string
+
+	// Name is the name of the kind. Any sets it.
+	Name string
+}
+
+// Fate is what happens to an owned object when its owner is deleted.
+type Fate int
+
+const (
+	// Deleted objects go with their owner.
+	Deleted Fate = iota + 1
+	// Orphaned objects stay, without the reference.
+	Orphaned
+)
+
+// View is the replicated state at one revision. Callers must not change what it returns.
+type View interface {
+	Revision() uint64
+	Lookup() v1alpha1.Lookup
+	Ownership() switchover.State
+	// Plan returns the shards and the stores that a switchover would move now.
+	Plan(v1alpha1.SwitchoverSpec) (moves []v1alpha1.PlannedMove, stores []string, errs field.ErrorList)
+	// Deadline returns the time until which a switchover can be approved.
+	Deadline(*v1alpha1.Switchover) time.Time
+}
+
+// Step is a status that the leader proposes.
+type Step[O v1alpha1.Object] struct {
+	// Proposed is an empty object with the proposed status.
+	Proposed O
+	// Owned names the objects that the step creates.
+	Owned []string
+	// Waits is Result.Waits.
+	Waits bool
+	// At is the time on the proposer's clock.
+	At time.Time
+}
+
+// Action is a decision of an operator.
+type Action struct {
+	// Name is a key of the description's Actions, and Body has the type that the description gives for it.
+	Name string
+	Body runtime.Object
+	// By is the user of the command's actor.
+	By string
+	// At is the time on the proposer's clock.
+	At time.Time
+}
+
+// Env is what a server knows beside the replicated state.
+type Env struct {
+	// View returns the present state of this server's replica.
+	View func() View
+	// Feeds holds the intent and the clusters' feeds.
+	Feeds *feed.Set
+	Loads Loads
+	// Heard and Silent return functions that say which clusters this server hears now, and which have fallen silent. Just after
+	// the server's start, a cluster may be neither.
+	Heard, Silent func() func(cluster string) bool
+	// Connected reports whether any server hears a cluster. Only the leader knows; "no" needs a majority of the voters.
+	Connected func(cluster string) (connected, known bool)
+}
+
+// Loads is the load that data planes report. *load.Reader implements it.
+type Loads interface {
+	Service(name string) load.Load
+	InForce(revision uint64) bool
+}
+
+// Controller is the part of a kind that may use clocks and reports.
+type Controller[O v1alpha1.Object] struct {
+	// NewReconciler is called on the leader, once for each object in each term. So a Reconciler may remember things about its
+	// object. It must be set.
+	NewReconciler func() Reconciler[O]
+	// Run observes on every server until ctx ends. It may be nil.
+	Run func(ctx context.Context)
+	// Explain returns the answer to GET /v1/PLURAL/NAME, and List the answer to GET /v1/PLURAL. They run on any server, without a
+	// quorum. Explain must be set.
+	Explain func(v View, object O, about answers.About) any
+	List    func(v View, about answers.About) any
+}
+
+// Reconciler returns the next step of an object. After an error it is called again, with growing pauses. The objects of one kind
+// are reconciled one at a time.
+type Reconciler[O v1alpha1.Object] func(ctx context.Context, r Request[O]) (Result, error)
+
+// Request is the input of a Reconciler. It must not change Object.
+type Request[O v1alpha1.Object] struct {
+	View   View
+	Object O
+	Now    time.Time
+	// Refusal is why the state machine refused the previous result, if it did.
+	Refusal string
+}
+
+// Result is the output of a Reconciler. The zero Result does nothing until something changes.
+type Result struct {
+	// Status points to the status that Kind.Step gets. If it is nil, there is no step.
+	Status any
+	// Owned holds the objects that the step creates. Each needs a name and a spec; the rest of the metadata is added.
+	Owned []v1alpha1.Object
+	// Waits says that the step changes only the reason why the object waits.
+	Waits bool
+	// RequeueAfter, if positive, is when to reconcile the object again without a change.
+	RequeueAfter time.Duration
+}

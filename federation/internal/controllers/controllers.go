@@ -1,0 +1,16 @@
+// Package controllers lists the kinds that act. Each has a package below this one. See docs/contributing/kinds.md.
+package controllers
+
+import (
+	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/federation/internal/controllers/registry"
+	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
+)
+
+// All returns the kinds that act.
+func All() []*contract.Any {
+	return []*contract.Any{
+		trafficshift.Kind.Any(),
+		registry.Kind.Any(),
+	}
+}
