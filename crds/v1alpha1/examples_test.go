@@ -58,20 +58,23 @@ func TestExamplesAreValid(t *testing.T) {
 	}
 }
 
-// TestTheGuideShowsARealKind checks that docs/contributing/kinds.md shows the description that is compiled.
+// TestTheGuideShowsARealKind checks that docs/contributing/kinds.md shows the description and the controller that are compiled.
 func TestTheGuideShowsARealKind(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/contributing/kinds.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, err := os.ReadFile("center.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, shown, _ := bytes.Cut(guide, []byte("```go\n"))
-	shown, _, ended := bytes.Cut(shown, []byte("```\n"))
-	if !ended || len(shown) == 0 || !bytes.Contains(source, shown) {
-		t.Errorf("docs/contributing/kinds.md must show the description in center.go as it is there; it shows:\n%s", shown)
+	const controller = "../../federation/internal/controllers/registry/"
+	for _, file := range []string{"center.go", controller + "rules.go", controller + "registry.go"} {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, guide, _ = bytes.Cut(guide, []byte("```go\n"))
+		shown, _, ended := bytes.Cut(guide, []byte("```\n"))
+		if !ended || len(shown) == 0 || !bytes.Contains(source, shown) {
+			t.Errorf("docs/contributing/kinds.md must show the code in %s as it is there; it shows:\n%s", file, shown)
+		}
 	}
 }
 
