@@ -48,6 +48,20 @@ func TestPagesThatCodeNamesExist(t *testing.T) {
 	}
 }
 
+// TestTheManualLinksToNoDesignPage keeps what users need in the manual. A DESIGN.md is for people who change its package.
+func TestTheManualLinksToNoDesignPage(t *testing.T) {
+	for file, text := range readPages(t) {
+		if inManual := file == "README.md" || strings.HasPrefix(file, "docs/"); !inManual || strings.HasPrefix(file, "docs/contributing/") {
+			continue
+		}
+		for _, link := range markdownLink.FindAllStringSubmatch(text, -1) {
+			if strings.Contains(link[1], "DESIGN.md") {
+				t.Errorf("%s links to %s: move what users need into the manual", file, link[1])
+			}
+		}
+	}
+}
+
 // pages has the text of each Markdown file without its code blocks, by path.
 type pages map[string]string
 
