@@ -19,5 +19,6 @@ apimachinery=k8s.io/apimachinery/pkg
 	k8s.io/api/authentication/v1 k8s.io/api/authorization/v1
 
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
+go run ./cmd/pentad reference >docs/reference/cli.md
 mapfile -t measured < <(git grep -l --untracked '"github.com/prometheus/client_golang/' -- '*.go' ':!*_test.go')
 .bin/metricsgen "${measured[@]}" >docs/reference/metrics.md

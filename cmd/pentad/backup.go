@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/backup"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/server"
@@ -14,10 +15,9 @@ import (
 )
 
 func newBackupCommand() *cobra.Command {
-	var api apiFlags
 	var out, dataDir string
 	cmd := &cobra.Command{
-		Use:   "backup -o FILE",
+		Use:   "backup --file FILE",
 		Short: "Write a backup of all declared objects and the ownership of shards",
 		Long: `Write a backup of the intent: all declared objects, and the ownership of shards. Any server can write it, after a read at
 the leader, so it contains every write that was acknowledged before. It doesn't contain endpoints: agents publish them again.
@@ -27,15 +27,15 @@ acknowledged writes that this server never received, and may contain writes that
 
 The file appears under its name only when it is complete, on disk, and was read back. Exit status: 0 written, 1 failed, 2 a
 wrong flag, file or folder (nothing was written).`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if out == "" {
-				return process.Usagef("-o must name the file to write (see %s --help)", cmd.CommandPath())
+				return process.Usagef("--file must name the file to write (see %s --help)", cmd.CommandPath())
 			}
 			if dataDir != "" {
 				return backupFolder(cmd.OutOrStdout(), dataDir, out)
 			}
-			c, err := api.client()
+			c, err := cli.KubeconfigOf(cmd).Open()
 			if err != nil {
 				return err
 			}
@@ -49,8 +49,8 @@ wrong flag, file or folder (nothing was written).`,
 		},
 	}
 	cmd.AddCommand(newBackupVerifyCommand())
-	api.register(cmd)
-	cmd.Flags().StringVarP(&out, "output", "o", "", "the `file` to write; it must not exist yet")
+	cmd.Flags().StringVar(&out, "file", "", "the `file` to write; it must not exist yet")
+	cli.OlderFlag(cmd.Flags(), "output", "o", "file")
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "back up the data `folder` of a stopped server, without any running server")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"maps"
@@ -11,11 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/server"
 )
 
 func newBackupVerifyCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check that a backup can be restored, and list its contents",
 		Long: `Read a whole backup as "pentad restore" would, and check its checksum, its version, and each object in it by the rules
@@ -24,7 +26,7 @@ restore it into an empty folder.
 
 Exit status: 0 the backup can be restored, 1 the file could not be read, 2 the backup can't be restored: it is cut short,
 altered, no backup, or from a later version of Pentad (the message says which).`,
-		Args: exactArgs("FILE"),
+		Args: cli.ExactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := openBackup(args[0])
 			if err != nil {
@@ -35,10 +37,19 @@ altered, no backup, or from a later version of Pentad (the message says which).`
 			if err != nil {
 				return fmt.Errorf("%s cannot be restored: %w", args[0], err)
 			}
-			writeInspection(cmd.OutOrStdout(), args[0], in, time.Since(in.Taken))
-			return nil
+			return cli.Print(cmd, verifiedBackup{args[0], in}, buffered(func(b *bytes.Buffer, v verifiedBackup) {
+				writeInspection(b, v.File, v.Inspection, time.Since(v.Taken))
+			}))
 		},
 	}
+	cli.OutputFlag(cmd)
+	return cmd
+}
+
+// verifiedBackup is the answer of pentad backup verify.
+type verifiedBackup struct {
+	File string `json:"file"`
+	server.Inspection
 }
 
 func writeInspection(out io.Writer, path string, in server.Inspection, age time.Duration) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
@@ -15,7 +16,7 @@ func newBootstrapCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bootstrap",
 		Short: "Write the bootstrap configuration of a data plane",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
 	cmd.AddCommand(newBootstrapGRPCCommand(), newBootstrapEnvoyCommand(), newBootstrapGatewayCommand(), newBootstrapNetworkGatewayCommand(), newBootstrapMOSNCommand())
 	return cmd
@@ -40,7 +41,7 @@ C-core need that. Java needs the sidecar's loopback port instead: --sidecar 127.
 
 To call a service whose policy has spec.access, a program needs --cert, --key and --ca also beside a sidecar, and the xDS
 credentials of its library. A server with --access SERVICE checks its callers by that policy, and refuses every call without it.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if certificates != (bootstrap.Certificates{}) {
 				config.Certificates = &certificates
@@ -101,7 +102,7 @@ overloaded. This works with and without the guard.
 
 With certificates, the command also writes two small files, certificate.json and authorities.json, into the folder in --secrets. They
 make Envoy read certificates again that were replaced. Relative paths begin in the folder in which Envoy starts.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if certificates != (bootstrap.Certificates{}) {
 				config.Certificates = &certificates

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
@@ -20,7 +21,7 @@ user's key, and sends the request to the cell that owns it.
 
 The command also writes small files that refer to the certificates into the folder in --secrets. They make Envoy read certificates again
 that were replaced. Relative paths begin in the folder in which Envoy starts.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			if certificates != (bootstrap.Certificates{}) {
 				config.Certificates = &certificates

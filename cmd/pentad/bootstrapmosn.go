@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
@@ -21,7 +22,7 @@ the applications. Each service that they call has a port of its own: --bolt 1220
 
 Run a "pentad sidecar" beside MOSN if you can. With --relay and certificates in its place, MOSN needs the flag
 -f XdsMtlsEnable=true, and may take a minute or more to find another relay when its own dies.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			if certificates != (bootstrap.Certificates{}) {
 				config.Certificates = &certificates

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
@@ -18,7 +19,7 @@ and add its address to spec.gateways of the Cluster.
 
 Every address in --from can then call all HTTP and gRPC ports that the cluster exports, without a certificate and without TLS. Connect
 the networks by a private line or a VPN. For requests from outside, use pentad bootstrap gateway.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			if certificates != (bootstrap.Certificates{}) {
 				config.Certificates = &certificates

@@ -16,6 +16,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/cmd/pentad/internal/token"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/process"
@@ -31,20 +34,20 @@ const (
 func newCertsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs",
-		Short: "Make, show and revoke the estate's certificates, and let agents and relays join",
+		Short: "Make, show and revoke the estate's certificates",
 		Long: `The commands init and issue make certificates with the estate's own authorities. They need no server, and keep everything in
 one folder (--dir). Its subfolder "authorities" contains keys that can sign a certificate for any process and operator: keep
 that subfolder off the servers, and keep a copy of it.
 
-The command invite makes a token. With it, an agent or a relay gets its certificate from the servers, and then renews it by
-itself. The commands list, revoke and restore work with all certificates, also with those from other authorities. These four
+With a token from "pentad token create", an agent or a relay gets its certificate from the servers, and then renews it by
+itself. The commands list, revoke and restore work with all certificates, also with those from other authorities. These three
 commands need a kubeconfig and a running server.
 
 Start with "pentad certs init". docs/guides/run/certificates.md says which certificates each process needs, and how to use other
 authorities.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 	}
-	cmd.AddCommand(newCertsInitCommand(), newCertsIssueCommand(), newCertsShowCommand(), newCertsInviteCommand(), newCertsListCommand(),
+	cmd.AddCommand(newCertsInitCommand(), newCertsIssueCommand(), newCertsShowCommand(), token.OlderCertsInvite(), newCertsListCommand(),
 		newCertsRevokeCommand(), newCertsRestoreCommand(), newCertsPodCommand())
 	return cmd
 }
@@ -88,16 +91,14 @@ func (l lifetime) within(a *ca.Authority) (time.Duration, error) {
 	left := time.Until(a.Expires())
 	switch {
 	case left <= 0:
-		return 0, process.Usagef("the authority that would sign expired at %s: make new authorities in another folder (see docs/guides/run/certificates.md)", date(a.Expires()))
+		return 0, process.Usagef("the authority that would sign expired at %s: make new authorities in another folder (see docs/guides/run/certificates.md)", plain.Date(a.Expires()))
 	case l == 0:
 		return min(leafLife, left), nil
 	case time.Duration(l) > left:
-		return 0, process.Usagef("--valid: %s is too long: the authority expires at %s", time.Duration(l), date(a.Expires()))
+		return 0, process.Usagef("--valid: %s is too long: the authority expires at %s", time.Duration(l), plain.Date(a.Expires()))
 	}
 	return time.Duration(l), nil
 }
-
-func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // certsFolder is the folder that --dir names. A lock lets only one command at a time use it.
 type certsFolder struct {
@@ -209,7 +210,7 @@ func (c *certificate) covers(r ca.Request, a *ca.Authority) error {
 		}
 	}
 	if time.Now().After(leaf.NotAfter) {
-		return fmt.Errorf("expired at %s", date(leaf.NotAfter))
+		return fmt.Errorf("expired at %s", plain.Date(leaf.NotAfter))
 	}
 	return nil
 }

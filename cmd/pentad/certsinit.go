@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/federation/server"
@@ -228,7 +229,7 @@ func initCertificates(out io.Writer, flags certsFlags, domain string, servers []
 		return &process.UsageError{Err: err}
 	}
 	says := map[bool]string{true: "made", false: "exist already"}
-	fmt.Fprintf(out, "%s: three authorities of %s, %s, valid until %s\n", folder.authorities(), domain, says[fresh], date(authorities.Identities.Expires()))
+	fmt.Fprintf(out, "%s: three authorities of %s, %s, valid until %s\n", folder.authorities(), domain, says[fresh], plain.Date(authorities.Identities.Expires()))
 	if err := initServers(out, folder, flags, authorities, servers); err != nil {
 		return err
 	}
@@ -277,7 +278,7 @@ func initServers(out io.Writer, folder *certsFolder, flags certsFlags, authoriti
 		}
 		switch {
 		case err == nil:
-			there[s.name] += ", valid until " + date(cert.leaf().NotAfter)
+			there[s.name] += ", valid until " + plain.Date(cert.leaf().NotAfter)
 		case s.stated: // otherwise the names of its files are unknown
 			return process.Usagef("%s: the existing certificate %w: to replace it, add --renew", path, err)
 		}

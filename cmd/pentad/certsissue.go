@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
@@ -29,10 +31,11 @@ func newCertsIssueCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "issue",
 		Short: "Make the certificate of an agent, a relay, a workload or an operator",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
 	issue.register(cmd)
-	cmd.PersistentFlags().StringVarP(&issue.out, "output", "o", "", "the `folder` to write (default: ROLE/NAME in --dir)")
+	cmd.PersistentFlags().StringVar(&issue.out, "out-dir", "", "the `directory` to write (default: ROLE/NAME in --dir)")
+	cli.OlderFlag(cmd.PersistentFlags(), "output", "o", "out-dir")
 	cmd.PersistentFlags().StringVar(&issue.csr, "csr", "", "the `file` of a certificate request: only its public key is used, and its names are ignored; the private key stays where it is")
 	cmd.AddCommand(
 		issue.command(identity.RoleAgent, "CLUSTER ...", "Make the certificate of a cluster's agent", ""),
@@ -103,7 +106,7 @@ func (f *issueFlags) run(cmd *cobra.Command, role identity.Role, names []string)
 	case len(names) == 0:
 		return process.Usagef("give the name that the certificate is for (see %s --help)", cmd.CommandPath())
 	case len(names) > 1 && (f.out != "" || f.csr != ""):
-		return process.Usagef("--output and --csr work with a single name, but got %q: run the command once for each", names)
+		return process.Usagef("--out-dir and --csr work with a single name, but got %q: run the command once for each", names)
 	}
 	if _, err := os.Stat(f.dir); err != nil {
 		return process.Usagef("--dir: there are no authorities yet: %w: run pentad certs init first", err)
@@ -182,10 +185,10 @@ func (f *issueFlags) compare(one *issued, authority *ca.Authority) error {
 		return err
 	}
 	if one.there, err = readIssued(one.path, one.request.ID.Role); err != nil {
-		return process.Usagef("%s is in use for something else: name another folder with --output: %w", one.path, err)
+		return process.Usagef("%s is in use for something else: name another folder with --out-dir: %w", one.path, err)
 	}
 	if id, err := identity.FromCertificate(one.there.leaf()); err != nil || id != one.request.ID {
-		return process.Usagef("%s contains a certificate that does not belong to %s: name another folder with --output", one.path, one.request.ID)
+		return process.Usagef("%s contains a certificate that does not belong to %s: name another folder with --out-dir", one.path, one.request.ID)
 	}
 	if !f.renew {
 		if err := one.there.covers(one.request, authority); err != nil {
@@ -218,7 +221,7 @@ func readIssued(path string, role identity.Role) (*certificate, error) {
 
 func (f *issueFlags) issue(out io.Writer, folder *certsFolder, authorities *ca.Authorities, one *issued) error {
 	if one.there != nil && !f.renew {
-		fmt.Fprintf(out, "%s: exists already, valid until %s\n", one.path, date(one.there.leaf().NotAfter))
+		fmt.Fprintf(out, "%s: exists already, valid until %s\n", one.path, plain.Date(one.there.leaf().NotAfter))
 		return nil
 	}
 	authority := authorities.For(one.request.ID.Role)
@@ -245,7 +248,7 @@ func (f *issueFlags) issue(out io.Writer, folder *certsFolder, authorities *ca.A
 		return err
 	}
 	id := one.request.ID
-	fmt.Fprintf(out, "%s: made for %s %s%s, valid until %s\n", one.path, id.Role, id.Name, one.reached(), date(time.Now().Add(one.request.Validity)))
+	fmt.Fprintf(out, "%s: made for %s %s%s, valid until %s\n", one.path, id.Role, id.Name, one.reached(), plain.Date(time.Now().Add(one.request.Validity)))
 	switch {
 	case id.Role == identity.RoleOperator:
 		fmt.Fprintf(out, "Try it: pentad status --kubeconfig %s\n", filepath.Join(one.path, "kubeconfig"))

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/agents/pods"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
 )
@@ -23,9 +24,9 @@ func newCertsPodCommand() *cobra.Command {
 
 The pod needs a ServiceAccount token for the audience pentad/CLUSTER, and the ConfigMap pentad-ca, which every namespace has. The folder
 gets tls.crt, tls.key and ca.crt. Run it in an init container, or with --keep beside the application: it then replaces the files before they end.`,
-		Example: `  pentad certs pod --cluster hz-a-k8s --output /identity
-  pentad certs pod --cluster hz-a-k8s --name cell/rz01.hz-a --output /identity --keep`,
-		Args: exactArgs(),
+		Example: `  pentad certs pod --cluster hz-a-k8s --out-dir /identity
+  pentad certs pod --cluster hz-a-k8s --name cell/rz01.hz-a --out-dir /identity --keep`,
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return keepPodCertificate(cmd.Context(), folder, keep, cmd.OutOrStdout())
 		},
@@ -35,7 +36,8 @@ gets tls.crt, tls.key and ca.crt. Run it in an init container, or with --keep be
 	flags.StringVar(&folder.Agent, "agent", pods.DefaultAgent, "host:port of the cluster's agent")
 	flags.StringVar(&folder.Token, "token", pods.DefaultToken, "the `file` with the ServiceAccount's token")
 	flags.StringVar(&folder.CA, "ca", pods.DefaultCA, "the `file` of the estate's authorities")
-	flags.StringVar(&folder.Path, "output", ".", "the `folder` for the certificate, its key and the authorities")
+	flags.StringVar(&folder.Path, "out-dir", ".", "the `directory` for the certificate, its key and the authorities")
+	cli.OlderFlag(flags, "output", "", "out-dir")
 	flags.StringVar(&folder.Name, "name", "", "a `name` that spec.workloads of the Cluster gives to the ServiceAccount, as cell/rz01.hz-a (default: the pod's own)")
 	flags.BoolVar(&keep, "keep", false, "stay, and renew the certificate when two thirds of its life have passed")
 	_ = cmd.MarkFlagRequired("cluster")

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 )
 
 func newCertsRevokeCommand() *cobra.Command {
@@ -37,25 +38,18 @@ func newCertsRestoreCommand() *cobra.Command {
 
 // certsOrder returns a command that changes one identity.
 func certsOrder(name, short string, order func(ctx context.Context, c *client.Client, role, name string) (string, error)) *cobra.Command {
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   name + " ROLE NAME",
 		Short: short,
-		Args:  exactArgs("ROLE", "NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:  cli.ExactArgs("ROLE", "NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			message, err := order(cmd.Context(), c, args[0], args[1])
 			if err != nil {
-				return asUsage(err)
+				return cli.AsUsage(err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), message)
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	return cmd
 }

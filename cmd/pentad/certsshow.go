@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,6 +17,8 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
@@ -26,7 +27,7 @@ import (
 )
 
 func newCertsShowCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "show FILE ...",
 		Short: "Show the owner, the authority and the end of certificates, and what is wrong with them",
 		Long: `Show for each certificate its owner, the authority that signed it, when it expires, and what is wrong with it.
@@ -51,9 +52,15 @@ Exit status: 0 no problem was found, 1 something is wrong, 2 a file can't be rea
 				}
 				files = append(files, below...)
 			}
-			return showCertificates(cmd.OutOrStdout(), files, time.Now())
+			found, err := checkCertificates(files, time.Now())
+			if err != nil {
+				return err
+			}
+			return errors.Join(cli.Print(cmd, found, buffered(writeFindings)), problemsIn(found))
 		},
 	}
+	cli.OutputFlag(cmd)
+	return cmd
 }
 
 func filesBelow(path string) (files []string, err error) {
@@ -107,45 +114,83 @@ type set struct {
 	whose string
 }
 
-func showCertificates(out io.Writer, paths []string, now time.Time) error {
+// finding describes a certificate, or a private key that belongs to none.
+type finding struct {
+	File string `json:"file"`
+	// Owner is empty for a key.
+	Owner       string    `json:"owner,omitempty"`
+	Issuer      string    `json:"issuer,omitempty"`
+	Expires     time.Time `json:"expires,omitzero"`
+	DaysLeft    int       `json:"daysLeft"`
+	ExpiresSoon bool      `json:"expiresSoon,omitempty"`
+	Hosts       []string  `json:"hosts,omitempty"`
+	Problems    []string  `json:"problems,omitempty"`
+}
+
+func writeFindings(b *bytes.Buffer, found []finding) {
+	for _, f := range found {
+		if f.Owner == "" {
+			fmt.Fprintf(b, "%s: a private key\n", f.File)
+		} else {
+			fmt.Fprintf(b, "%s: %s, signed by %q, valid until %s (%d days)\n", f.File, f.Owner, f.Issuer, plain.Date(f.Expires), f.DaysLeft)
+		}
+		if len(f.Hosts) > 0 {
+			fmt.Fprintf(b, "  reached as %s\n", strings.Join(f.Hosts, ", "))
+		}
+		if f.ExpiresSoon {
+			fmt.Fprintln(b, "  SOON: it expires soon: renew it")
+		}
+		for _, what := range f.Problems {
+			fmt.Fprintf(b, "  WRONG: %s\n", what)
+		}
+	}
+}
+
+// problemsIn returns an error that counts the problems, if there are any.
+func problemsIn(found []finding) error {
+	wrong := 0
+	for _, f := range found {
+		wrong += len(f.Problems)
+	}
+	if wrong > 0 {
+		return fmt.Errorf("problems found: %d", wrong)
+	}
+	return nil
+}
+
+func checkCertificates(paths []string, now time.Time) (found []finding, err error) {
 	loose := &set{}
 	sets := []*set{loose}
 	for _, path := range paths {
 		data, err := os.ReadFile(path)
 		if err != nil {
-			return &process.UsageError{Err: err}
+			return nil, &process.UsageError{Err: err}
 		}
 		more, err := loose.read(path, data)
 		if err != nil {
-			return process.Usagef("%s: %w", path, err)
+			return nil, process.Usagef("%s: %w", path, err)
 		}
 		sets = append(sets, more...)
 	}
-	wrong, shown := 0, 0
 	known := map[string]bool{}
 	for _, s := range sets {
 		for _, c := range s.certificates {
-			shown++
 			if c.leaf().IsCA && known[string(c.leaf().Raw)] { // each certificate that it signed has a copy beside it
 				continue
 			}
 			known[string(c.leaf().Raw)] = true
-			wrong += s.describe(out, c, now)
+			found = append(found, s.describe(c, now))
 		}
 		for _, key := range s.keys {
 			if !s.exact && len(s.certificates) > 0 && !slices.ContainsFunc(s.certificates, func(c *certificate) bool { return identity.Matches(c.leaf(), key.key) }) {
-				fmt.Fprintf(out, "%s: a private key\n  WRONG: none of the certificates belongs to this key\n", key.path)
-				wrong++
+				found = append(found, finding{File: key.path, Problems: []string{"none of the certificates belongs to this key"}})
 			}
 		}
 	}
-	switch {
-	case wrong > 0:
-		return fmt.Errorf("problems found: %d", wrong)
-	case shown == 0:
-		return process.Usagef("%s: no certificate found: name the certificate together with its key", strings.Join(paths, ", "))
+	if len(found) == 0 {
+		return nil, process.Usagef("%s: no certificate found: name the certificate together with its key", strings.Join(paths, ", "))
 	}
-	return nil
+	return found, nil
 }
 
 // read adds the content of a file. For a configuration or a kubeconfig it returns separate sets instead.
@@ -325,14 +370,11 @@ func operatorOf(path string) (*certificate, error) {
 	return sets[0].certificates[0], nil
 }
 
-// describe prints a certificate with its problems, and returns the number of problems.
-func (s *set) describe(out io.Writer, c *certificate, now time.Time) int {
+// describe returns a certificate's details and problems.
+func (s *set) describe(c *certificate, now time.Time) finding {
 	leaf := c.leaf()
 	owner, wrong := ownerOf(leaf)
-	fmt.Fprintf(out, "%s: %s, signed by %q, valid until %s (%d days)\n", c.path, owner, leaf.Issuer.CommonName, date(leaf.NotAfter), int(leaf.NotAfter.Sub(now)/day))
-	if hosts := c.hosts(); len(hosts) > 0 {
-		fmt.Fprintf(out, "  reached as %s\n", strings.Join(hosts, ", "))
-	}
+	f := finding{File: c.path, Owner: owner, Issuer: leaf.Issuer.CommonName, Expires: leaf.NotAfter, DaysLeft: int(leaf.NotAfter.Sub(now) / day), Hosts: c.hosts()}
 	if id, err := identity.FromCertificate(leaf); err == nil && !leaf.IsCA && s.whose != "" && s.whose != string(id.Role)+" "+id.Name {
 		wrong = append(wrong, "the configuration belongs to "+s.whose+": each process needs its own certificate")
 	}
@@ -341,14 +383,12 @@ func (s *set) describe(out io.Writer, c *certificate, now time.Time) int {
 	case now.After(leaf.NotAfter):
 		wrong = append(wrong, "it has expired: renew it")
 	case now.Before(leaf.NotBefore):
-		wrong = append(wrong, fmt.Sprintf("it is not valid before %s: check this machine's clock, which says %s", date(leaf.NotBefore), date(now)))
+		wrong = append(wrong, fmt.Sprintf("it is not valid before %s: check this machine's clock, which says %s", plain.Date(leaf.NotBefore), plain.Date(now)))
 	case identity.EndsSoon(leaf, now):
-		fmt.Fprintln(out, "  SOON: it expires soon: renew it")
+		f.ExpiresSoon = true
 	}
-	for _, what := range wrong {
-		fmt.Fprintf(out, "  WRONG: %s\n", what)
-	}
-	return len(wrong)
+	f.Problems = wrong
+	return f
 }
 
 // ownerOf returns the process, the operator or the authority that a certificate belongs to, and what is wrong with its names.

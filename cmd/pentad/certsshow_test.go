@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,8 +33,13 @@ func TestShowKnowsTheTime(t *testing.T) {
 		{75 * day, "SOON: it expires soon", false},
 		{101 * day, "WRONG: it has expired", true},
 	} {
-		var out strings.Builder
-		err := showCertificates(&out, []string{files.Cert, files.Key, files.CA}, time.Now().Add(test.after))
+		found, err := checkCertificates([]string{files.Cert, files.Key, files.CA}, time.Now().Add(test.after))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		writeFindings(&out, found)
+		err = problemsIn(found)
 		if said := out.String(); (err != nil) != test.wrong || !strings.Contains(said, test.says) ||
 			strings.Contains(said, "SOON") != strings.Contains(test.says, "SOON") {
 			t.Errorf("after %s: %v, want %q in:\n%s", test.after, err, test.says, said)

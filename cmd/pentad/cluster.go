@@ -16,6 +16,9 @@ import (
 	"pentad.dev/pentad/agents/autoscaling"
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/object"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
@@ -30,11 +33,12 @@ const externalMetricsAnnotation = "pentad.dev/external-metrics"
 func newClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Let Kubernetes clusters join and leave the estate, and upgrade what runs in them",
-		Long: `Each command prints a manifest for kubectl. Pentad needs no access to the cluster: its agent connects to the servers.
-docs/guides/run/clusters.md is the guide.`,
-		Args: exactArgs(),
+		Short: "List clusters, let Kubernetes clusters join and leave, and upgrade what runs in them",
+		Long: `The commands join, upgrade and leave print a manifest for kubectl. Pentad needs no access to the cluster: its agent connects to
+the servers. docs/guides/run/clusters.md is the guide.`,
+		Args: cli.ExactArgs(),
 	}
+	cmd.AddCommand(object.Commands(v1alpha1.KindCluster, (*client.Client).Clusters)...)
 	cmd.AddCommand(newClusterJoinCommand(), newClusterUpgradeCommand(), newClusterLeaveCommand())
 	return cmd
 }
@@ -57,7 +61,7 @@ func findCluster(ctx context.Context, c *client.Client, name string) (*v1alpha1.
 func declaredCluster(ctx context.Context, c *client.Client, name string) (*v1alpha1.Cluster, error) {
 	cluster, err := findCluster(ctx, c, name)
 	if cluster == nil && err == nil {
-		err = process.Usagef("cluster %q is not declared: `kubectl get clusters` lists those that are, `pentad cluster join` adds one", name)
+		err = process.Usagef("cluster %q is not declared: `pentad cluster list` lists those that are, `pentad cluster join` adds one", name)
 	}
 	return cluster, err
 }
@@ -127,16 +131,16 @@ func invite(ctx context.Context, c *client.Client, cluster string, agent bool) (
 	if agent {
 		invitation, err := c.InviteMember(ctx, string(identity.RoleAgent), cluster, manifest.AgentHosts(), 0)
 		if err != nil {
-			return tokens, "", asUsage(err)
+			return tokens, "", cli.AsUsage(err)
 		}
 		tokens.Agent = invitation.Token
 	}
 	for _, relay := range manifest.RelayNames() {
 		invitation, err := c.InviteMember(ctx, string(identity.RoleRelay), cluster+"/"+relay, manifest.RelayHosts(), 0)
 		if err != nil {
-			return tokens, "", asUsage(err)
+			return tokens, "", cli.AsUsage(err)
 		}
-		tokens.Relays, until = append(tokens.Relays, invitation.Token), date(invitation.Expires)
+		tokens.Relays, until = append(tokens.Relays, invitation.Token), plain.Date(invitation.Expires)
 	}
 	return tokens, until, nil
 }
@@ -148,7 +152,6 @@ func noTokens() manifest.Tokens {
 }
 
 func newClusterUpgradeCommand() *cobra.Command {
-	var api apiFlags
 	var kept keptFlags
 	var relayTokens bool
 	cmd := &cobra.Command{
@@ -157,13 +160,8 @@ func newClusterUpgradeCommand() *cobra.Command {
 		Long: `Print the manifest of a cluster that has joined, with the image of this version, the rights that the Cluster's spec needs, and the
 servers as they are now. kubectl replaces one pod after the other; the agent and the relays keep their certificates.`,
 		Example: `  pentad cluster upgrade hz-a-k8s --kubeconfig PENTAD | kubectl --kubeconfig MEMBER apply -f -`,
-		Args:    exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:    cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			ctx := cmd.Context()
 			cluster, err := declaredCluster(ctx, c, args[0])
 			if err != nil {
@@ -189,9 +187,8 @@ servers as they are now. kubectl replaces one pod after the other; the agent and
 			fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s gets the image %s\n", cluster.Name, config.Image)
 			kept.writeHint(cmd.ErrOrStderr(), cluster.Name)
 			return writeManifest(cmd.OutOrStdout(), config)
-		},
+		}),
 	}
-	api.register(cmd)
 	kept.register(cmd)
 	cmd.Flags().BoolVar(&relayTokens, "relay-tokens", false, "with new tokens for the relays, as after the loss of a relay's volume")
 	return cmd
@@ -243,7 +240,6 @@ func writeManifest(out io.Writer, config manifest.Config) error {
 }
 
 func newClusterLeaveCommand() *cobra.Command {
-	var api apiFlags
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "leave NAME",
@@ -254,13 +250,8 @@ namespace pentad-system, with what others have made in it.
 
 The command may be repeated.`,
 		Example: `  pentad cluster leave hz-a-k8s --kubeconfig PENTAD | kubectl --kubeconfig MEMBER delete --ignore-not-found -f -`,
-		Args:    exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:    cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := leave(cmd.Context(), cmd.ErrOrStderr(), c, args[0], dryRun); err != nil {
 				return err
 			}
@@ -270,9 +261,8 @@ The command may be repeated.`,
 			}
 			_, err = cmd.OutOrStdout().Write(text)
 			return err
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing, and show what would be done")
 	return cmd
 }
@@ -303,7 +293,7 @@ func leave(ctx context.Context, out io.Writer, c *client.Client, name string, dr
 	}
 	said, err := c.RevokeIdentity(ctx, "cluster", name, "the cluster left the estate")
 	if err != nil {
-		return asUsage(fmt.Errorf("cluster %s is withdrawn, but its certificates are still valid: run the command again: %w", name, err))
+		return cli.AsUsage(fmt.Errorf("cluster %s is withdrawn, but its certificates are still valid: run the command again: %w", name, err))
 	}
 	fmt.Fprintf(out, "cluster %s is withdrawn; %s\nThe namespace %s stays there: delete it if nobody else uses it.\n", name, said, manifest.Namespace)
 	return nil
@@ -316,7 +306,7 @@ func wasThere(ctx context.Context, c *client.Client, name string) error {
 		return err
 	}
 	if !slices.ContainsFunc(known, func(i client.Identity) bool { return i.Identity == "agent/"+name || i.Identity == "cluster/"+name }) {
-		return process.Usagef("cluster %q is not declared, and never had a certificate: `kubectl get clusters` lists those that are declared", name)
+		return process.Usagef("cluster %q is not declared, and never had a certificate: `pentad cluster list` lists those that are declared", name)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/identity/join"
 )
 
@@ -150,21 +151,21 @@ func TestKubeconfigsAreReadAsKubectlReadsThem(t *testing.T) {
 	}
 	member, estate, separator := config("member", "member"), config("estate", "estate"), string(filepath.ListSeparator)
 	t.Setenv("KUBECONFIG", strings.Join([]string{"", filepath.Join(dir, "none"), member, estate}, separator))
-	for name, flags := range map[string]apiFlags{
-		"the first that exists": {}, "another context": {context: "estate"}, "a flag": {kubeconfig: estate},
+	for name, flags := range map[string]cli.Kubeconfig{
+		"the first that exists": {}, "another context": {Context: "estate"}, "a flag": {File: estate},
 	} {
-		c, err := flags.client()
+		c, err := flags.Open()
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		c.Close()
 	}
-	for want, flags := range map[string]apiFlags{
-		`there is no context "elsewhere", only estate, member`:       {context: "elsewhere"},
-		"no such file or directory: give the file with --kubeconfig": {kubeconfig: filepath.Join(dir, "none")},
+	for want, flags := range map[string]cli.Kubeconfig{
+		`there is no context "elsewhere", only estate, member`:       {Context: "elsewhere"},
+		"no such file or directory: give the file with --kubeconfig": {File: filepath.Join(dir, "none")},
 	} {
-		if _, err := flags.client(); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := flags.Open(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 )
@@ -41,7 +42,6 @@ type joinFlags struct {
 }
 
 func newClusterJoinCommand() *cobra.Command {
-	var api apiFlags
 	var flags joinFlags
 	cmd := &cobra.Command{
 		Use:   "join NAME --center CENTER",
@@ -51,24 +51,21 @@ the cluster and connects to the servers; no credential of the cluster leaves it.
 
 The tokens can be used once, within an hour. Until the agent has connected, the command may be repeated: it prints new ones.`,
 		Example: `  pentad cluster join hz-a-k8s --center hz-a --export shop --kubeconfig PENTAD | kubectl --kubeconfig MEMBER apply -f -`,
-		Args:    exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		Args:    cli.ExactArgs("NAME"),
+		PreRunE: func(*cobra.Command, []string) error {
 			if err := flags.validate(); err != nil {
 				return &process.UsageError{Err: err}
 			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+			return nil
+		},
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			config, err := flags.join(cmd.Context(), cmd.ErrOrStderr(), c, args[0])
 			if err != nil {
-				return asUsage(err)
+				return cli.AsUsage(err)
 			}
 			return writeManifest(cmd.OutOrStdout(), config)
-		},
+		}),
 	}
-	api.register(cmd)
 	all := cmd.Flags()
 	all.StringVar(&flags.center, "center", "", "the `name` of the Center that the cluster is in")
 	all.StringSliceVar(&flags.exports, "export", nil, "the `namespaces` whose Services are all exported, as shop,pay; others need a ServiceExport each")

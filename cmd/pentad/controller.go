@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
@@ -17,14 +18,13 @@ func newControllerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "controller",
 		Short: "Pause and resume the automatic actions of the servers",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
 	cmd.AddCommand(newPauseCommand(), newResumeCommand())
 	return cmd
 }
 
 func newPauseCommand() *cobra.Command {
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   "pause",
 		Short: "Pause withdrawals, the demotion of dead servers, and the rise of the level, for 24 hours",
@@ -34,12 +34,8 @@ switchovers go on, and all commands of operators work.
 
 The pause ends after 24 hours. Run the command again to extend it, or run "pentad controller resume" to end it. "pentad status"
 shows it.`,
-		Args: exactArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
+		Args: cli.ExactArgs(),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			pause, err := c.PauseControllers(cmd.Context())
 			if err != nil {
 				return err
@@ -47,9 +43,8 @@ shows it.`,
 			out := cmd.OutOrStdout()
 			fmt.Fprintf(out, "The controllers are paused by %s until %s.\n", pause.By, pause.Until().Format(time.RFC3339))
 			return warnOfLeader(cmd.Context(), out, c)
-		},
+		}),
 	}
-	api.register(cmd)
 	return cmd
 }
 
@@ -78,24 +73,18 @@ func warnOfLeader(ctx context.Context, out io.Writer, c *client.Client) error {
 }
 
 func newResumeCommand() *cobra.Command {
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   "resume",
 		Short: "End a pause",
-		Args:  exactArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
+		Args:  cli.ExactArgs(),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := c.ResumeControllers(cmd.Context()); err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "The controllers go on.")
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	return cmd
 }
 

@@ -5,11 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/dev"
 )
 
 // defaultData is the data folder of `pentad dev`.
-const defaultData = "data"
+const defaultData = cli.DefaultData
 
 func newDevCommand() *cobra.Command {
 	var config dev.Config
@@ -24,7 +25,7 @@ If Envoy is installed, one runs in the first center, with a client that uses it.
 
 The default estate has the regions hangzhou (hz-a, hz-b), shanghai (sh-a, sh-b) and shenzhen (sz-a). --print-estate prints it,
 and --estate reads another one from a YAML file.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if show, _ := cmd.Flags().GetBool("print-estate"); show {
 				_, err := fmt.Fprint(cmd.OutOrStdout(), dev.DefaultEstate())

@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/object"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 )
@@ -32,7 +34,7 @@ type place struct {
 }
 
 func newCenterCommand() *cobra.Command {
-	return newPlaceCommand(place{
+	cmd := newPlaceCommand(place{
 		kind: "center",
 		centers: func(ctx context.Context, c *client.Client, name string) ([]string, error) {
 			center, err := c.Centers().Get(ctx, name, metav1.GetOptions{})
@@ -43,13 +45,17 @@ func newCenterCommand() *cobra.Command {
 		},
 		evacuation: func(name string) v1alpha1.Evacuation { return v1alpha1.Evacuation{Center: name} },
 	})
+	cmd.AddCommand(object.Commands(v1alpha1.KindCenter, (*client.Client).Centers)...)
+	return cmd
 }
 
 func newRegionCommand() *cobra.Command {
-	return newPlaceCommand(place{
+	cmd := newPlaceCommand(place{
 		kind: "region", centers: centersOf,
 		evacuation: func(name string) v1alpha1.Evacuation { return v1alpha1.Evacuation{Region: name} },
 	})
+	cmd.AddCommand(object.RegionCommands()...)
+	return cmd
 }
 
 // centersOf returns the centers of a region that run workloads.
@@ -73,25 +79,19 @@ func centersOf(ctx context.Context, c *client.Client, region string) (names []st
 }
 
 func newPlaceCommand(p place) *cobra.Command {
-	cmd := &cobra.Command{Use: p.kind, Short: "Take the traffic out of a " + p.kind + ", and bring it back", Args: exactArgs()}
+	cmd := &cobra.Command{Use: p.kind, Short: "List " + p.kind + "s, take the traffic out of one, and bring it back", Args: cli.ExactArgs()}
 	cmd.AddCommand(newDrainCommand(p), newUndrainCommand(p))
 	return cmd
 }
 
 func newDrainCommand(p place) *cobra.Command {
-	var api apiFlags
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
 		Short: "Take all traffic out of a " + p.kind,
 		Long:  "Take all traffic out of a " + p.kind + ".\n\n" + drainHelp,
-		Args:  exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:  cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			centers, err := p.centers(cmd.Context(), c, args[0])
 			if err != nil {
 				return err
@@ -118,9 +118,8 @@ func newDrainCommand(p place) *cobra.Command {
 				return nil
 			}
 			return evacuate(cmd.Context(), out, c, p.evacuation(args[0]), args[0])
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only show what would leave and what would stay")
 	return cmd
 }
@@ -162,19 +161,13 @@ func evacuate(ctx context.Context, out io.Writer, c *client.Client, what v1alpha
 }
 
 func newUndrainCommand(p place) *cobra.Command {
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   "undrain NAME",
 		Short: "Bring the traffic back to a " + p.kind,
 		Long: "Bring the traffic back to a " + p.kind + `. The traffic of plain services returns at once. Units stay where they are, until a
 Switchover with returnToBaseline brings them back.`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args: cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			centers, err := p.centers(cmd.Context(), c, args[0])
 			if err != nil {
 				return err
@@ -191,8 +184,7 @@ Switchover with returnToBaseline brings them back.`,
 				}
 			}
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	return cmd
 }

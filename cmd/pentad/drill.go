@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/dev/drill"
 	"pentad.dev/pentad/process"
 )
@@ -34,7 +35,7 @@ missing. They need the Debian package postgresql or mariadb-server.
 
 Exit status: 0 the verdict is yes, 1 the verdict is no or the drill failed to run, 2 a wrong flag, file or folder. Ctrl-C stops
 the drill, and still writes a report of what happened until then.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log, err := newLogger(level)
 			if err != nil {

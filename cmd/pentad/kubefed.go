@@ -2,12 +2,15 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"pentad.dev/pentad/agents/kubefed"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/process"
 )
 
@@ -15,7 +18,7 @@ func newKubefedCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kubefed",
 		Short: "Move from KubeFed to Pentad",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
 	cmd.AddCommand(newKubefedImportCommand())
 	return cmd
@@ -25,7 +28,6 @@ func newKubefedCommand() *cobra.Command {
 type kubefedFlags struct {
 	kubeconfig, context, namespace string
 	centers                        []string
-	output                         string
 }
 
 func newKubefedImportCommand() *cobra.Command {
@@ -40,23 +42,20 @@ objects that Pentad doesn't take over.
 The command changes nothing, and prints no content of federated objects. docs/guides/run/kubefed.md describes the whole way.`,
 		Example: `  pentad kubefed import --host-kubeconfig HOST --center-of cluster1=hz-a >join.sh
   KUBECONFIG=PENTAD sh join.sh`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := flags.plan(cmd)
 			if err != nil {
 				return err
 			}
-			if flags.output == "json" {
-				return writeJSON(cmd.OutOrStdout(), plan)
-			}
-			if _, err := cmd.OutOrStdout().Write(plan.Script()); err != nil {
+			return cli.Print(cmd, plan, func(out io.Writer, plan *kubefed.Plan) error {
+				_, err := out.Write(plan.Script())
+				if open := plan.Open(); len(open) > 0 {
+					fmt.Fprintf(cmd.ErrOrStderr(), "%d of %d clusters need a decision, which the script explains: %s\n", len(open), len(plan.Clusters),
+						plain.Few(open, 2*shownClusters))
+				}
 				return err
-			}
-			if open := plan.Open(); len(open) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%d of %d clusters need a decision, which the script explains: %s\n", len(open), len(plan.Clusters),
-					few(open, 2*shownClusters))
-			}
-			return nil
+			})
 		},
 	}
 	all := cmd.Flags()
@@ -64,13 +63,13 @@ The command changes nothing, and prints no content of federated objects. docs/gu
 	all.StringVar(&flags.context, "host-context", "", "the `name` of the host's context in this file (default: its current context)")
 	all.StringVar(&flags.namespace, "kubefed-namespace", "kube-federation-system", "the `namespace` that KubeFed runs in")
 	all.StringArrayVar(&flags.centers, "center-of", nil, "the Center of a cluster, as `CLUSTER=CENTER`; may be repeated (default: the Center with the name of its zone)")
-	outputFlag(cmd, &flags.output)
+	cli.OutputFlag(cmd)
 	return cmd
 }
 
 // plan reads the host, and plans how its clusters join.
 func (f *kubefedFlags) plan(cmd *cobra.Command) (*kubefed.Plan, error) {
-	if err := checkOutput(f.output); err != nil {
+	if err := cli.RefuseKubeconfig(cmd, "name the host cluster with --host-kubeconfig and --host-context"); err != nil {
 		return nil, err
 	}
 	if f.kubeconfig == "" {

@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/raft"
+	"pentad.dev/pentad/cmd/pentad/internal/reference"
+	"pentad.dev/pentad/cmd/pentad/internal/token"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
@@ -26,7 +29,7 @@ const (
 func main() {
 	fuse.Main()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := newRoot().ExecuteContext(ctx)
+	err := cli.Execute(ctx, newRoot(), os.Args[1:])
 	stop()
 	if err == nil {
 		return
@@ -49,53 +52,46 @@ plane over xDS.
 
 Start with "pentad dev" (a whole estate on this machine) or "pentad drill" (an estate in which parts are killed, with a
 report).`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
 	}
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return process.Usagef("%w (see %s --help)", err, cmd.CommandPath())
-	})
-	root.AddCommand(
-		newServerCommand(), newAgentCommand(), newRelayCommand(), newSidecarCommand(), newDNSCommand(),
-		newDevCommand(), newDrillCommand(), newSampleCommand(), newLoadCommand(),
-		newSwitchoverCommand(), newShiftCommand(), newRouteCommand(), newMemberCommand(), newControllerCommand(), newCenterCommand(), newRegionCommand(),
-		newClusterCommand(), newKubefedCommand(), newRegistryCommand(), newStoreCommand(),
-		newBackupCommand(), newRestoreCommand(), newRecoverCommand(),
-		newBootstrapCommand(), newCertsCommand(), newStatusCommand(), newServicesCommand(), newServiceCommand(), newVersionCommand(),
+	root.AddCommand(newVersionCommand(), hidden(newSampleCommand()), hidden(newLoadCommand()), hidden(newReferenceCommand()),
+		cli.Older(newServiceListCommand("services"), "service list"), newMemberCommand())
+	return cli.Assemble(root,
+		group("Try", newDevCommand(), newDrillCommand()),
+		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
+		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand()),
+		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand()),
+		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
+		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
+			newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)
-	refuseUnknownCommands(root)
-	return root
 }
 
-// refuseUnknownCommands makes each group of commands below parent fail for a name that it doesn't have. Cobra would print the help, and
-// report success.
-func refuseUnknownCommands(parent *cobra.Command) {
-	for _, group := range parent.Commands() {
-		refuseUnknownCommands(group)
-		if group.Runnable() {
-			continue
-		}
-		group.Args = cobra.ArbitraryArgs
-		group.FParseErrWhitelist.UnknownFlags = true // they belong to the command that was meant
-		group.RunE = func(_ *cobra.Command, args []string) error {
-			var names []string
-			for _, cmd := range group.Commands() {
-				names = append(names, cmd.Name())
-			}
-			if len(args) == 0 {
-				return process.Usagef("%s needs a command: use one of %s (see %s --help)", group.Name(), strings.Join(names, ", "), group.CommandPath())
-			}
-			return process.Usagef("%s has no command %q: use one of %s", group.Name(), args[0], strings.Join(names, ", "))
-		}
-	}
+func group(title string, commands ...*cobra.Command) cli.Group {
+	return cli.Group{Title: title, Commands: commands}
 }
 
-// exactArgs returns a usage error that lists the expected arguments if their number is wrong.
-func exactArgs(names ...string) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) != len(names) {
-			return process.Usagef("%s takes %d argument(s) %v, but got %q (see %s --help)", cmd.CommandPath(), len(names), names, args, cmd.CommandPath())
-		}
-		return nil
+// hidden keeps a command that only Pentad's own tools run out of the help.
+func hidden(cmd *cobra.Command) *cobra.Command {
+	cmd.Hidden = true
+	return cmd
+}
+
+// newMemberCommand returns the older spelling of raft, which also had the commands for the tokens of servers.
+func newMemberCommand() *cobra.Command {
+	cmd := raft.NewCommand()
+	cmd.Use = "member"
+	cmd.AddCommand(token.OlderMemberCommands()...)
+	return cli.Older(cmd, "raft")
+}
+
+func newReferenceCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "reference",
+		Short: "Print docs/reference/cli.md",
+		Args:  cli.ExactArgs(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := fmt.Fprint(cmd.OutOrStdout(), reference.Markdown(cmd.Root()))
+			return err
+		},
 	}
 }

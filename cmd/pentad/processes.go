@@ -14,6 +14,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"pentad.dev/pentad/agents"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
@@ -89,8 +90,11 @@ func processCommand[C any, P validated[C], R runner](name, short string, build f
 The configuration is a YAML or JSON file. For examples, see the files that "pentad dev" writes for its processes. A supervisor
 may pass listeners as file descriptors, as in sd_listen_fds(3). The process logs to standard error, and stops on SIGTERM or
 Ctrl-C. Exit status: 0 stopped, 1 failed, 2 a wrong flag, file or folder (nothing was started or changed).`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := cli.RefuseKubeconfig(cmd, "a process takes its connections from the file in --config"); err != nil {
+				return err
+			}
 			// The process must go on if the reader of its log ends (SIGPIPE), or if a supervisor rotates logs (SIGHUP).
 			signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP)
 			log, err := newLogger(level)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 )
@@ -27,7 +28,7 @@ the command is interrupted, run it again.
 
 The other servers join with tokens, as after "pentad restore". Exit status: 0 recovered, 1 failed, 2 a wrong flag, file or
 folder, or the loss was not accepted (nothing was changed).`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := restoration.load(cmd)
 			if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
@@ -26,64 +29,45 @@ const (
 )
 
 func newRegistryCommand() *cobra.Command {
-	var api apiFlags
-	var output string
-	cmd := &cobra.Command{
-		Use:     "registry [NAME]",
-		Aliases: []string{"registries"},
-		Short:   "Show what agents import from registries and export into them",
-		Long: `A Registry is an object of the API. It connects Consul, Redis, ZooKeeper, etcd, Nacos or Eureka to the catalog. This command shows
-the last reports of the agents, for each cluster. It needs no quorum. See docs/guides/connect/registries.md.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return nil
-			}
-			return exactArgs("NAME")(cmd, args)
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			out := cmd.OutOrStdout()
-			if len(args) == 0 {
-				found, err := c.Registries().States(cmd.Context())
-				switch {
-				case err != nil:
-					return err
-				case output == "json":
-					return writeJSON(out, found)
-				}
-				return writeRegistries(out, found.Registries)
-			}
-			found, err := c.Registries().State(cmd.Context(), args[0])
-			switch {
-			case err != nil:
-				return err
-			case output == "json":
-				return writeJSON(out, found)
-			}
-			return writeRegistry(out, found.Registry)
-		},
+	cmd := newRegistryShowCommand()
+	cmd.Use, cmd.Aliases, cmd.Short = "registry", []string{"registries"}, "Show what agents import from registries and export into them"
+	cmd.Long = `A Registry is an object of the API. It connects Consul, Redis, ZooKeeper, etcd, Nacos or Eureka to the catalog. The commands list and
+show print the last reports of the agents, for each cluster. They need no quorum. See docs/guides/connect/registries.md.`
+	list, show := newRegistryListCommand(), cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return list.RunE(cmd, args)
+		}
+		return show(cmd, args)
 	}
-	api.register(cmd)
-	outputFlag(cmd, &output)
-	cmd.AddCommand(newRegistryConfirmCommand(), newRegistryPurgeCommand())
-	return cmd
+	cmd.AddCommand(list, showNamesake(newRegistryShowCommand()), newRegistryConfirmCommand(), newRegistryPurgeCommand())
+	return verbOptional(cmd, "[NAME]")
+}
+
+func newRegistryListCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the registries, with the state of each import and export", Args: cli.ExactArgs()}
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, _ []string) (*answers.Registries, error) {
+		found, err := c.Registries().States(cmd.Context())
+		if err == nil && slices.ContainsFunc(found.Registries, func(r answers.Registry) bool { return r.Name == cmd.Name() }) {
+			noteNamesake(cmd)
+		}
+		return found, err
+	}, func(out io.Writer, found *answers.Registries) error { return writeRegistries(out, found.Registries) })
+}
+
+func newRegistryShowCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "show NAME", Short: "Show the imports and the export of a registry, and why entries are left out", Args: cli.ExactArgs("NAME")}
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (*answers.OneRegistry, error) {
+		return c.Registries().State(cmd.Context(), args[0])
+	}, func(out io.Writer, found *answers.OneRegistry) error { return writeRegistry(out, found.Registry) })
 }
 
 // exportFlags are the flags of the commands that change an export.
 type exportFlags struct {
-	apiFlags
 	wait time.Duration
 }
 
 func (f *exportFlags) register(cmd *cobra.Command) {
-	f.apiFlags.register(cmd)
 	cmd.Flags().DurationVar(&f.wait, "wait", 10*time.Minute, "how long to show the progress; 0: don't wait")
 }
 
@@ -92,7 +76,7 @@ func (f *exportFlags) run(cmd *cobra.Command, name string, do func(client.Regist
 	if f.wait < 0 {
 		return process.Usagef("--wait: %s must not be negative", f.wait)
 	}
-	c, err := f.client()
+	c, err := cli.KubeconfigOf(cmd).Open()
 	if err != nil {
 		return err
 	}
@@ -115,7 +99,7 @@ func newRegistryConfirmCommand() *cobra.Command {
 		Short: "Allow a large removal that an export holds back",
 		Long: `An export waits if it would delete more than ten entries, and a fifth of all, at once. This command asks for a confirmation, sets
 spec.export.confirmedRemoval, and shows the progress. With --code it doesn't ask, and fails if another removal waits.`,
-		Args: exactArgs("NAME"),
+		Args: cli.ExactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return flags.run(cmd, name, func(registries client.Registries, e *answers.RegistryExport) error {
@@ -155,7 +139,7 @@ func newRegistryPurgeCommand() *cobra.Command {
 		Short: "Delete all entries that Pentad has written into a registry",
 		Long: `Exported entries stay in the registry when its Registry is deleted. This command asks for a confirmation, sets spec.export.purge, and
 shows the progress. Entries of other writers stay. To export again, set spec.export.purge to false.`,
-		Args: exactArgs("NAME"),
+		Args: cli.ExactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return flags.run(cmd, name, func(registries client.Registries, e *answers.RegistryExport) error {
@@ -214,7 +198,7 @@ func (f *exportFlags) follow(cmd *cobra.Command, registries client.Registries, n
 			return err
 		}
 		if e := found.Export; e != nil && found.Generation >= generation {
-			if line := strings.Map(printed, strings.TrimSpace(e.State+": "+exportCounts(e)+". "+e.Error)); line != shown {
+			if line := strings.Map(plain.Printed, strings.TrimSpace(e.State+": "+exportCounts(e)+". "+e.Error)); line != shown {
 				fmt.Fprintln(out, line)
 				shown = line
 			}
@@ -252,7 +236,7 @@ func writeRegistries(out io.Writer, all []answers.Registry) error {
 		}
 	}
 	titles := []string{"REGISTRY", "TYPE", "CLUSTER", "DIRECTION", "STATE", "SERVICES", "INSTANCES", "LEFT OUT", "ENTRIES", "PENDING"}
-	if err := writeTable(out, titles, rows); err != nil {
+	if err := plain.Table(out, titles, rows); err != nil {
 		return err
 	}
 	var notes []string
@@ -300,7 +284,7 @@ func writeNotes(out io.Writer, notes []string) error {
 		return nil
 	}
 	for i, note := range notes {
-		notes[i] = strings.Map(printed, note)
+		notes[i] = strings.Map(plain.Printed, note)
 	}
 	_, err := fmt.Fprintf(out, "\n%s\n", strings.Join(notes, "\n"))
 	return err

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/serve"
@@ -24,7 +26,7 @@ import (
 const slowAnswer = 2 * time.Second
 
 func newRelayClientsCommand() *cobra.Command {
-	var data, output, node string
+	var data, node string
 	cmd := &cobra.Command{
 		Use:   "clients [ADMIN-HOST:PORT ...]",
 		Short: "List the data planes of relays: what they request, and what they refused and why",
@@ -35,7 +37,7 @@ lists each resource of one data plane instead.
 
 The command reads the admin pages of the relays whose addresses you give, or of all relays of the estate in --data.`,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
-			if err := checkOutput(output); err != nil {
+			if err := cli.RefuseKubeconfig(cmd, "give the admin addresses of the relays"); err != nil {
 				return err
 			}
 			targets, err := adminPages(addresses)
@@ -50,19 +52,20 @@ The command reads the admin pages of the relays whose addresses you give, or of 
 			switch {
 			case len(clients) == 0 && unread != nil:
 			case node != "":
-				err = showResources(cmd, clients, pages, targets, node, output)
-			case output == "json":
-				err = writeJSON(cmd.OutOrStdout(), clients)
+				err = showResources(cmd, clients, pages, targets, node)
 			default:
-				err = writeRelayClients(cmd.OutOrStdout(), clients, time.Now())
-				writeRejected(cmd.OutOrStdout(), pages)
+				err = cli.Print(cmd, clients, func(out io.Writer, clients []relayClient) error {
+					err := writeRelayClients(out, clients, time.Now())
+					writeRejected(out, pages)
+					return err
+				})
 			}
 			return errors.Join(err, unread)
 		},
 	}
 	cmd.Flags().StringVar(&data, "data", defaultData, "the data `folder` of an estate on this machine")
 	cmd.Flags().StringVar(&node, "node", "", "the `id` of one data plane, as in the column CLIENT")
-	outputFlag(cmd, &output)
+	cli.OutputFlag(cmd)
 	return cmd
 }
 
@@ -102,7 +105,7 @@ type relayResource struct {
 }
 
 // showResources asks the relays of a data plane for each of its resources.
-func showResources(cmd *cobra.Command, clients []relayClient, pages []page, targets map[string]string, node, output string) error {
+func showResources(cmd *cobra.Command, clients []relayClient, pages []page, targets map[string]string, node string) error {
 	all := []relayResource{}
 	for _, p := range pages {
 		if p.relay == nil || !slices.ContainsFunc(clients, func(c relayClient) bool { return c.Relay == p.relay.Name && c.Node == node }) {
@@ -119,14 +122,15 @@ func showResources(cmd *cobra.Command, clients []relayClient, pages []page, targ
 	if len(all) == 0 {
 		return process.Usagef("--node: no relay serves %q: see the column CLIENT of pentad relay clients", node)
 	}
-	if output == "json" {
-		return writeJSON(cmd.OutOrStdout(), all)
-	}
+	return cli.Print(cmd, all, writeResources)
+}
+
+func writeResources(out io.Writer, all []relayResource) error {
 	var rows [][]string
 	for _, r := range all {
 		rows = append(rows, []string{r.Relay, typeName(r.Type), r.Name, r.State, r.Version, r.Reason})
 	}
-	return writeTable(cmd.OutOrStdout(), []string{"RELAY", "TYPE", "NAME", "STATE", "VERSION", "REASON"}, rows)
+	return plain.Table(out, []string{"RELAY", "TYPE", "NAME", "STATE", "VERSION", "REASON"}, rows)
 }
 
 func resourcesAt(ctx context.Context, address, node string) ([]serve.ClientResource, error) {
@@ -187,10 +191,10 @@ func writeRelayClients(out io.Writer, clients []relayClient, now time.Time) erro
 		}
 	}
 	fmt.Fprintf(out, "%d streams of data planes, %d with problems\n", len(clients), len(troubled))
-	if err := section(out, append(titles, "PROBLEM"), append(troubled, fine...)); err != nil {
+	if err := plain.Section(out, append(titles, "PROBLEM"), append(troubled, fine...)); err != nil {
 		return err
 	}
-	return section(out, []string{"REFUSED BY", "TYPE", "LAST (UTC)", "IN THE RESPONSE", "TIMES", "REASON"}, refused)
+	return plain.Section(out, []string{"REFUSED BY", "TYPE", "LAST (UTC)", "IN THE RESPONSE", "TIMES", "REASON"}, refused)
 }
 
 // refusedNames lists some of the resources in a refused response.

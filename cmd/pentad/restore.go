@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 )
@@ -25,7 +26,7 @@ have ended, and each store has reported which of its members has the newest data
 
 Never restore while a server of the old life runs: both lives would grant permits. Exit status: 0 restored, 1 failed, 2 a wrong
 flag, file or folder (nothing was changed).`,
-		Args: exactArgs("BACKUP"),
+		Args: cli.ExactArgs("BACKUP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := restoration.load(cmd)
 			if err != nil {

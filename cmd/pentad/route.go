@@ -1,13 +1,14 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/route"
@@ -17,50 +18,37 @@ func newRouteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "route",
 		Short: "Show where requests go",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
 	cmd.AddCommand(newRouteExplainCommand())
 	return cmd
 }
 
 func newRouteExplainCommand() *cobra.Command {
-	var api apiFlags
-	var unitization, key, output string
+	var unitization, key string
 	cmd := &cobra.Command{
 		Use:   "explain --key KEY",
 		Short: "Show which shard a key belongs to, and which unit and cells serve it now",
 		Long: `Show how Unitizations turn a key into a shard (by an override, the last digits, or modulo), and which unit owns that shard
 now, with its range, active cells, state, and the epoch since which it does. Without --unitization, the command uses all
 Unitizations that have a key.`,
-		Args: exactArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: cli.ExactArgs(),
+		PreRunE: func(*cobra.Command, []string) error {
 			if key == "" {
 				return process.Usagef("--key must be given, for example --key 20880042")
 			}
-			if output != "text" && output != "json" {
-				return process.Usagef("--output: %q is not text or json", output)
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			list, err := c.Unitizations().List(cmd.Context(), metav1.ListOptions{})
-			if err != nil {
-				return err
-			}
-			explanations, err := explainAll(list.Items, unitization, key)
-			if err != nil {
-				return err
-			}
-			return writeExplanations(cmd.OutOrStdout(), explanations, output)
+			return nil
 		},
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&unitization, "unitization", "", "the `name` of a Unitization (default: all that have a key)")
 	cmd.Flags().StringVar(&key, "key", "", "the sharding `key`, as requests contain it")
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "text or json")
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, _ []string) ([]route.Explanation, error) {
+		list, err := c.Unitizations().List(cmd.Context(), metav1.ListOptions{})
+		if err != nil {
+			return nil, err
+		}
+		return explainAll(list.Items, unitization, key)
+	}, writeExplanations)
 }
 
 // explainAll explains the key for one Unitization, or for all that have a key.
@@ -82,12 +70,7 @@ func explainAll(all []v1alpha1.Unitization, name, key string) (explanations []ro
 	return explanations, nil
 }
 
-func writeExplanations(out io.Writer, explanations []route.Explanation, output string) error {
-	if output == "json" {
-		encoder := json.NewEncoder(out)
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(explanations)
-	}
+func writeExplanations(out io.Writer, explanations []route.Explanation) error {
 	for i, e := range explanations {
 		if i > 0 {
 			fmt.Fprintln(out)

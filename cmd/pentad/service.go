@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -27,56 +29,48 @@ const (
 )
 
 func newServiceCommand() *cobra.Command {
-	var api apiFlags
-	var output string
+	cmd := newServiceShowCommand()
+	cmd.Use, cmd.Short = "service", "Say where services are, what is wrong with them, and where their callers are sent"
+	cmd.Long = "A service has endpoints in any number of clusters. These commands need no leader. See docs/concepts/discovery.md."
+	cmd.AddCommand(newServiceListCommand("list"), showNamesake(newServiceShowCommand()))
+	return verbOptional(cmd, "NAME")
+}
+
+func newServiceShowCommand() *cobra.Command {
 	var whole bool
 	cmd := &cobra.Command{
-		Use:   "service NAME",
+		Use:   "show NAME",
 		Short: "Say where a service is, what is wrong with it, and where its callers are sent",
 		Long: `Show one service, as the server that answers first knows it: problems, the clusters that export it, where callers in each
 center are sent, how far a cutover has moved their calls, the calls that they report, and the endpoints, those that take no calls
 first. It needs no leader.
 
 A Kubernetes Service "orders" in the namespace "shop" is the service orders.shop.`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			page := client.Page{}
-			switch {
-			case whole:
-				page.Limit = mostEndpoints
-			case output == "text":
-				page.Limit = shownEndpoints
-			}
-			s, err := c.Service(cmd.Context(), args[0], page)
-			if err != nil {
-				return badQuery(err)
-			}
-			for whole && s.Continue != "" {
-				page.Continue = s.Continue
-				more, err := c.Service(cmd.Context(), args[0], page)
-				if err != nil {
-					return badQuery(err)
-				}
-				s.Endpoints, s.Continue = append(s.Endpoints, more.Endpoints...), more.Continue
-			}
-			if output == "json" {
-				return writeJSON(cmd.OutOrStdout(), s)
-			}
-			return writeService(cmd.OutOrStdout(), s)
-		},
+		Args: cli.ExactArgs("NAME"),
 	}
-	api.register(cmd)
-	outputFlag(cmd, &output)
 	cmd.Flags().BoolVar(&whole, "all", false, "list every endpoint")
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (*answers.Service, error) {
+		page := client.Page{}
+		switch {
+		case whole:
+			page.Limit = mostEndpoints
+		case cli.IsText(cmd):
+			page.Limit = shownEndpoints
+		}
+		s, err := c.Service(cmd.Context(), args[0], page)
+		if err != nil {
+			return nil, badQuery(err)
+		}
+		for whole && s.Continue != "" {
+			page.Continue = s.Continue
+			more, err := c.Service(cmd.Context(), args[0], page)
+			if err != nil {
+				return nil, badQuery(err)
+			}
+			s.Endpoints, s.Continue = append(s.Endpoints, more.Endpoints...), more.Continue
+		}
+		return s, nil
+	}, writeService)
 }
 
 func writeService(out io.Writer, s *answers.Service) error {
@@ -94,7 +88,7 @@ func writeService(out io.Writer, s *answers.Service) error {
 	}
 	fmt.Fprintln(out)
 	for _, line := range [][2]string{
-		{"ports", portsText(s.Ports)}, {"also called", few(s.Aliases, shownTargets)}, {"policy", policyText(s)},
+		{"ports", portsText(s.Ports)}, {"also called", plain.Few(s.Aliases, shownTargets)}, {"policy", policyText(s)},
 		{"shift", steeringText(s)}, {"units", unitsText(s)},
 	} {
 		if line[1] != "" {
@@ -159,16 +153,7 @@ func writeExports(out io.Writer, s *answers.Service) error {
 		}
 		rows = append(rows, []string{e.Cluster, e.Center, e.Region, fmt.Sprintf("%d/%d", e.Ready, e.Total), state, since, e.Why})
 	}
-	return section(out, []string{"EXPORTED BY", "CENTER", "REGION", "READY", "STATE", "SINCE (UTC)", "WHY"}, rows)
-}
-
-// section writes a table after an empty line. Without rows it writes nothing.
-func section(out io.Writer, titles []string, rows [][]string) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	fmt.Fprintln(out)
-	return writeTable(out, titles, rows)
+	return plain.Section(out, []string{"EXPORTED BY", "CENTER", "REGION", "READY", "STATE", "SINCE (UTC)", "WHY"}, rows)
 }
 
 func writeRoutes(out io.Writer, s *answers.Service) error {
@@ -187,9 +172,9 @@ func writeRoutes(out io.Writer, s *answers.Service) error {
 			}
 			then = strings.Join(rest, "; then ")
 		}
-		rows = append(rows, []string{r.Center, r.Network, ports, now, then, few(r.OtherNetworks, shownTargets), r.Problem})
+		rows = append(rows, []string{r.Center, r.Network, ports, now, then, plain.Few(r.OtherNetworks, shownTargets), r.Problem})
 	}
-	return section(out, []string{"CALLERS IN", "NETWORK", "PORTS", "ARE SENT TO", "IF THAT FAILS", "DON'T REACH", "PROBLEM"}, rows)
+	return plain.Section(out, []string{"CALLERS IN", "NETWORK", "PORTS", "ARE SENT TO", "IF THAT FAILS", "DON'T REACH", "PROBLEM"}, rows)
 }
 
 // tierText names the clusters of a tier, with their parts of the calls if these are of interest.
@@ -205,7 +190,7 @@ func tierText(t answers.Tier, parts bool) string {
 		}
 		names = append(names, name)
 	}
-	return few(names, shownTargets)
+	return plain.Few(names, shownTargets)
 }
 
 func writeOwners(out io.Writer, s *answers.Service) error {
@@ -219,9 +204,9 @@ func writeOwners(out io.Writer, s *answers.Service) error {
 		if o.Frozen {
 			state = "frozen: a switchover moves them, and writes are refused meanwhile"
 		}
-		rows = append(rows, []string{o.Unit, strconv.Itoa(o.Shards), cmp.Or(few(cells, shownTargets), "nowhere"), state})
+		rows = append(rows, []string{o.Unit, strconv.Itoa(o.Shards), cmp.Or(plain.Few(cells, shownTargets), "nowhere"), state})
 	}
-	return section(out, []string{"UNIT", "SHARDS", "CALLS GO TO", "STATE"}, rows)
+	return plain.Section(out, []string{"UNIT", "SHARDS", "CALLS GO TO", "STATE"}, rows)
 }
 
 func writeEndpoints(out io.Writer, s *answers.Service) error {
@@ -230,7 +215,7 @@ func writeEndpoints(out io.Writer, s *answers.Service) error {
 		rows = append(rows, []string{endpointText(e), e.Cluster, e.Zone, e.Node, e.Unit,
 			cmp.Or(e.Labels[v1alpha1.LabelVersion], e.Labels[v1alpha1.LabelAppVersion]), e.Inside, stateText(e.State), e.Why})
 	}
-	if err := section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "VERSION", "INSIDE", "STATE", "WHY"}, rows); err != nil {
+	if err := plain.Section(out, []string{"ENDPOINT", "CLUSTER", "ZONE", "NODE", "UNIT", "VERSION", "INSIDE", "STATE", "WHY"}, rows); err != nil {
 		return err
 	}
 	if more := s.Total - len(s.Endpoints); more > 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 )
 
@@ -16,7 +17,7 @@ func writeCutovers(out io.Writer, s *answers.Service) error {
 		for _, r := range c.Results {
 			rows = append(rows, []string{r.Center, r.Network, r.Cell, fmt.Sprintf("%v%%", r.Percent), r.Why})
 		}
-		if err := section(out, []string{"CALLERS IN", "NETWORK", "CELL", "GO OUTSIDE", "WHY"}, rows); err != nil {
+		if err := plain.Section(out, []string{"CALLERS IN", "NETWORK", "CELL", "GO OUTSIDE", "WHY"}, rows); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 )
 
@@ -31,10 +32,10 @@ func writeLoad(out io.Writer, s *answers.Service) error {
 	for _, p := range s.Load.Planned {
 		planned = append(planned, []string{p.From, strconv.Itoa(p.Importance), rateText(p.Dropped)})
 	}
-	if err := section(out, []string{"LOAD ON", "UNIT", "FROM", "CALLS/S", "FAILED/S", "SHED/S", "LATENCY", "UTILISATION"}, rows); err != nil {
+	if err := plain.Section(out, []string{"LOAD ON", "UNIT", "FROM", "CALLS/S", "FAILED/S", "SHED/S", "LATENCY", "UTILISATION"}, rows); err != nil {
 		return err
 	}
-	return section(out, []string{"DROPPED AS PLANNED IN", "IMPORTANCE", "CALLS/S"}, planned)
+	return plain.Section(out, []string{"DROPPED AS PLANNED IN", "IMPORTANCE", "CALLS/S"}, planned)
 }
 
 // rateText writes small rates with one decimal.

@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/process"
 )
@@ -16,12 +19,10 @@ import (
 // shownClusters is how many clusters a line of the list names.
 const shownClusters = 3
 
-func newServicesCommand() *cobra.Command {
-	var api apiFlags
+func newServiceListCommand(name string) *cobra.Command {
 	var query client.ServiceQuery
-	var output string
 	cmd := &cobra.Command{
-		Use:   "services [PART-OF-NAME]",
+		Use:   name + " [PART-OF-NAME]",
 		Short: "List all services: where they run, how many endpoints are ready, and what is wrong",
 		Long: `List the services of the estate, as the server that answers first knows them: it needs no leader. READY has the endpoints
 that take calls, of all. "pentad service NAME" shows more of one service.`,
@@ -31,41 +32,30 @@ that take calls, of all. "pentad service NAME" shows more of one service.`,
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			if len(args) > 0 {
-				query.Name = args[0]
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			all, err := c.Services(cmd.Context(), query, client.Page{})
-			if err != nil {
-				return badQuery(err)
-			}
-			for all.Continue != "" {
-				more, err := c.Services(cmd.Context(), query, client.Page{Continue: all.Continue})
-				if err != nil {
-					return badQuery(err)
-				}
-				all.Services, all.Continue = append(all.Services, more.Services...), more.Continue
-			}
-			if output == "json" {
-				return writeJSON(cmd.OutOrStdout(), all)
-			}
-			return writeServices(cmd.OutOrStdout(), all, query)
-		},
 	}
-	api.register(cmd)
-	outputFlag(cmd, &output)
 	cmd.Flags().BoolVar(&query.Problems, "problems", false, "only services that have problems")
 	cmd.Flags().StringVarP(&query.Namespace, "namespace", "n", "", "only services of this `namespace`: shop has orders.shop")
 	cmd.Flags().StringVar(&query.Cluster, "cluster", "", "only services that this `cluster` exports")
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (*answers.Services, error) {
+		if len(args) > 0 {
+			query.Name = args[0]
+		}
+		all, err := c.Services(cmd.Context(), query, client.Page{})
+		if err != nil {
+			return nil, badQuery(err)
+		}
+		for all.Continue != "" {
+			more, err := c.Services(cmd.Context(), query, client.Page{Continue: all.Continue})
+			if err != nil {
+				return nil, badQuery(err)
+			}
+			all.Services, all.Continue = append(all.Services, more.Services...), more.Continue
+		}
+		if len(args) == 0 && slices.ContainsFunc(all.Services, func(s answers.Summary) bool { return s.Name == cmd.Name() }) {
+			noteNamesake(cmd)
+		}
+		return all, nil
+	}, func(out io.Writer, all *answers.Services) error { return writeServices(out, all, query) })
 }
 
 // badQuery makes a mistake in the request, as a cluster that doesn't exist, one of the user.
@@ -102,7 +92,7 @@ func writeServices(out io.Writer, all *answers.Services, query client.ServiceQue
 			}
 		}
 		rows = append(rows, []string{
-			s.Name, fmt.Sprintf("%d/%d", s.Ready, s.Total), few(s.Clusters, shownClusters), s.Policy, s.Unitization, problems,
+			s.Name, fmt.Sprintf("%d/%d", s.Ready, s.Total), plain.Few(s.Clusters, shownClusters), s.Policy, s.Unitization, problems,
 		})
 	}
 	count := "1 service"
@@ -117,13 +107,13 @@ func writeServices(out io.Writer, all *answers.Services, query client.ServiceQue
 	default:
 		fmt.Fprintf(out, "%s, %d WITH PROBLEMS, as server %s knows; --problems lists only those\n\n", count, troubled, all.Server)
 	}
-	return writeTable(out, []string{"SERVICE", "READY", "CLUSTERS", "POLICY", "UNITIZATION", "PROBLEM"}, rows)
+	return plain.Table(out, []string{"SERVICE", "READY", "CLUSTERS", "POLICY", "UNITIZATION", "PROBLEM"}, rows)
 }
 
 // writeUnknown says which clusters an answer lacks.
 func writeUnknown(out io.Writer, about answers.About) {
 	if len(about.Unknown) > 0 {
 		fmt.Fprintf(out, "Server %s has never got anything from these clusters, so what they export is missing: %s\n", about.Server,
-			few(about.Unknown, 2*shownClusters))
+			plain.Few(about.Unknown, 2*shownClusters))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -50,5 +51,5 @@ func writeSteering(out io.Writer, s *answers.Service) error {
 			rows = append(rows, []string{from, strings.Join(parts, ", ")})
 		}
 	}
-	return section(out, []string{"SHIFTED FROM", "TO CENTERS"}, append(rows, others...))
+	return plain.Section(out, []string{"SHIFTED FROM", "TO CENTERS"}, append(rows, others...))
 }

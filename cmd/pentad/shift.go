@@ -6,17 +6,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/object"
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
 func newShiftCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shift",
-		Short: "Explain, approve, roll back, resume or end a traffic shift",
+		Short: "Move load for a while: list, explain, approve, roll back, resume or end traffic shifts",
 		Long: `A TrafficShift is an object of the API. It moves load between centers for a while, and takes it back. Apply one (see
 docs/examples), look at its plan, and approve it. See docs/guides/traffic/sale.md.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 	}
+	cmd.AddCommand(object.Commands(v1alpha1.KindTrafficShift, (*client.Client).TrafficShifts)...)
 	cmd.AddCommand(newShiftExplainCommand(), newShiftApproveCommand(),
 		newShiftDecisionCommand(v1alpha1.ShiftRollback, "Take the weights back, as far as the old centers have room; the shards stay",
 			"take all weights back, even if the old centers lack room or their load is unknown"),
@@ -27,51 +32,25 @@ docs/examples), look at its plan, and approve it. See docs/guides/traffic/sale.m
 }
 
 func newShiftExplainCommand() *cobra.Command {
-	var api apiFlags
-	var output string
 	cmd := &cobra.Command{
 		Use:   "explain NAME",
 		Short: "Show the load and the capacity of each center at every step, the checks, and what the shift waits for",
-		Args:  exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			found, err := c.TrafficShifts().Explain(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			if output == "json" {
-				return writeJSON(cmd.OutOrStdout(), found)
-			}
-			return writeShift(cmd.OutOrStdout(), found)
-		},
+		Args:  cli.ExactArgs("NAME"),
 	}
-	api.register(cmd)
-	outputFlag(cmd, &output)
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (*answers.Shift, error) {
+		return c.TrafficShifts().Explain(cmd.Context(), args[0])
+	}, writeShift)
 }
 
 func newShiftApproveCommand() *cobra.Command {
-	var api apiFlags
 	var hash string
 	cmd := &cobra.Command{
 		Use:   "approve NAME",
 		Short: "Approve the plan of a shift, so that it begins at its start",
 		Long: `Show the plan, and ask for a confirmation. The approval includes the switchovers that move the shards out and back. With
 --plan-hash the command doesn't ask: it approves the plan with that hash, and fails if the plan is another one.`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args: cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if hash == "" {
 				found, err := c.TrafficShifts().Explain(cmd.Context(), args[0])
 				if err != nil {
@@ -92,36 +71,28 @@ func newShiftApproveCommand() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
 	return cmd
 }
 
 // newShiftDecisionCommand returns the command for an action. force describes the flag --force, or is empty if there is none.
 func newShiftDecisionCommand(action, short, force string) *cobra.Command {
-	var api apiFlags
 	var decision v1alpha1.ShiftDecision
 	cmd := &cobra.Command{
 		Use:   action + " NAME",
 		Short: short,
-		Args:  exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:  cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			s, err := c.TrafficShifts().Decide(cmd.Context(), args[0], action, decision)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s. `pentad shift explain %s` shows its progress.\n", s.Name, s.Status.Phase, s.Name)
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&decision.Reason, "reason", "", "the reason, for the history of the shift")
 	if force != "" {
 		cmd.Flags().BoolVar(&decision.Force, "force", false, force)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -26,7 +27,7 @@ func writeShift(out io.Writer, s *answers.Shift) error {
 	b := &bytes.Buffer{}
 	line := func(label, text string) {
 		if text != "" {
-			fmt.Fprintf(b, "%-8s %s\n", label, strings.Map(printed, text))
+			fmt.Fprintf(b, "%-8s %s\n", label, strings.Map(plain.Printed, text))
 		}
 	}
 	fmt.Fprintf(b, "%s: %s, plan %s\n", s.Name, s.Phase, s.PlanHash)
@@ -50,7 +51,7 @@ func writeShift(out io.Writer, s *answers.Shift) error {
 		fmt.Fprintln(b, "\nThe shift can't reach its goal until this changes:")
 	}
 	for _, problem := range s.Problems {
-		fmt.Fprintf(b, "  - %s: %s\n", problem.Field, strings.Map(printed, problem.Message))
+		fmt.Fprintf(b, "  - %s: %s\n", problem.Field, strings.Map(plain.Printed, problem.Message))
 	}
 	if s.Phase == string(v1alpha1.ShiftPlanned) {
 		fmt.Fprintf(b, "\nAutoscalers get the planned load at the start. To approve: pentad shift approve %s --plan-hash %s\n", s.Name, s.PlanHash)
@@ -88,7 +89,7 @@ func writeShiftService(b *bytes.Buffer, s answers.ShiftService, hold string) {
 			bar(c.AtPeak, c.Safe), instances,
 		})
 	}
-	_ = writeTable(b, []string{"  CENTER", "SHARE", "CALLS/S", "AT THE PEAK", "SAFE", "PEAK OF SAFE", "INSTANCES"}, rows) // a buffer doesn't fail
+	_ = plain.Table(b, []string{"  CENTER", "SHARE", "CALLS/S", "AT THE PEAK", "SAFE", "PEAK OF SAFE", "INSTANCES"}, rows) // a buffer doesn't fail
 	writeShiftSteps(b, s, hold)
 	var deaths []string
 	for _, d := range s.Deaths {
@@ -132,7 +133,7 @@ func writeShiftSteps(b *bytes.Buffer, s answers.ShiftService, hold string) {
 		}
 		rows = append(rows, row)
 	}
-	_ = writeTable(b, titles, rows)
+	_ = plain.Table(b, titles, rows)
 }
 
 // bar draws a load beside its safe load, such as [#######...] 70 %.

@@ -13,12 +13,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/agents"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
+	relay "pentad.dev/pentad/xds-relay"
 )
 
 func newStatusCommand() *cobra.Command {
 	var data string
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   "status [ADMIN-HOST:PORT ...]",
 		Short: "Show whether writes go on, and the state of servers, relays, agents and clusters",
@@ -27,25 +31,68 @@ The command needs no leader.
 
 It reads the admin pages whose addresses you give. With --kubeconfig, it asks each server in that file. Otherwise it reads the
 admin pages of the estate in --data, or, if there is none, asks the servers in $KUBECONFIG. It also lists the processes that
-don't answer within two seconds; then the exit status is 1.`,
+don't answer within two seconds; then the exit status is 1.
+
+With -o json or -o yaml, "verdicts" has the first line for each Raft cluster whose servers answered, with "writes": yes, no or
+unknown. "servers", "relays" and "agents" have the status that each process reports, and "noAnswer" has the others.`,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
-			if api.kubeconfig != "" && len(addresses) > 0 {
-				return process.Usagef("--kubeconfig: %q can't be combined with addresses: give one or the other", api.kubeconfig)
+			if file := cli.KubeconfigOf(cmd).File; file != "" && len(addresses) > 0 {
+				return process.Usagef("--kubeconfig: %q can't be combined with addresses: give one or the other", file)
 			}
-			pages, err := statusPages(cmd, addresses, data, &api)
+			pages, err := statusPages(cmd, addresses, data)
 			if err != nil {
 				return err
 			}
-			return showStatus(cmd.OutOrStdout(), pages)
+			slices.SortFunc(pages, func(a, b page) int { return cmp.Compare(a.name, b.name) })
+			answer := statusOf(pages)
+			if err := cli.Print(cmd, answer, func(out io.Writer, _ estateStatus) error { return showStatus(out, pages) }); err != nil {
+				return err
+			}
+			if silent := len(answer.NoAnswer); silent > 0 {
+				return fmt.Errorf("%d of %d processes did not answer", silent, len(pages))
+			}
+			return nil
 		},
 	}
-	api.register(cmd)
+	cli.OutputFlag(cmd)
 	cmd.Flags().StringVar(&data, "data", defaultData, "the data `folder` of an estate on this machine")
 	return cmd
 }
 
+// estateStatus is the answer of pentad status.
+type estateStatus struct {
+	Verdicts []verdict        `json:"verdicts"`
+	Servers  []*server.Status `json:"servers"`
+	Relays   []*relay.Status  `json:"relays"`
+	Agents   []*agents.Status `json:"agents"`
+	NoAnswer []noAnswer       `json:"noAnswer"`
+}
+
+// noAnswer is a process whose status could not be read.
+type noAnswer struct {
+	Name  string `json:"name"`
+	Error string `json:"error"`
+}
+
+// statusOf sorts the pages by their kind. No list is nil, so that scripts can loop over each.
+func statusOf(pages []page) estateStatus {
+	s := estateStatus{verdicts(pages), []*server.Status{}, []*relay.Status{}, []*agents.Status{}, []noAnswer{}}
+	for _, p := range pages {
+		switch {
+		case p.err != nil:
+			s.NoAnswer = append(s.NoAnswer, noAnswer{p.name, p.err.Error()})
+		case p.server != nil:
+			s.Servers = append(s.Servers, p.server)
+		case p.relay != nil:
+			s.Relays = append(s.Relays, p.relay)
+		case p.agent != nil:
+			s.Agents = append(s.Agents, p.agent)
+		}
+	}
+	return s
+}
+
 func showStatus(out io.Writer, all []page) error {
-	slices.SortFunc(all, func(a, b page) int { return cmp.Compare(a.name, b.name) })
 	writeVerdict(out, all)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	writeServers(table, all)
@@ -54,7 +101,7 @@ func showStatus(out io.Writer, all []page) error {
 	writeRelays(table, all)
 	writeAgents(table, all)
 	writeStores(table, all)
-	silent := writeErrors(table, all)
+	writeErrors(table, all)
 	if err := table.Flush(); err != nil {
 		return err
 	}
@@ -74,9 +121,6 @@ func showStatus(out io.Writer, all []page) error {
 	writeCertificates(out, all)
 	writePause(out, all)
 	writeBelowLevel(out, all)
-	if silent > 0 {
-		return fmt.Errorf("%d of %d processes did not answer", silent, len(all))
-	}
 	return nil
 }
 
@@ -132,7 +176,7 @@ func writeMembership(out io.Writer, pages []page) {
 		}
 		fmt.Fprintln(out, "\nMEMBER\tROLE\tWANTED\tHEARD\tBEHIND\tLEVEL\tVERSION")
 		for _, m := range p.server.Members {
-			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", m.Name, m.Role, m.Wanted, heard(m.Heard), m.Behind, m.Level, m.Version)
+			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", m.Name, m.Role, m.Wanted, plain.Heard(m.Heard), m.Behind, m.Level, m.Version)
 		}
 		break
 	}
@@ -222,7 +266,8 @@ func left(d time.Duration) string {
 	return d.Round(100 * time.Millisecond).String()
 }
 
-func writeErrors(out io.Writer, pages []page) (silent int) {
+func writeErrors(out io.Writer, pages []page) {
+	silent := 0
 	for _, p := range pages {
 		if p.err == nil {
 			continue
@@ -238,7 +283,6 @@ func writeErrors(out io.Writer, pages []page) (silent int) {
 		}
 		fmt.Fprintf(out, "%s\t%v\n", p.name, err)
 	}
-	return silent
 }
 
 // writeReconciling writes what a restored estate waits for, as the first server reports that knows it.

@@ -17,6 +17,7 @@ import (
 
 	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
@@ -27,19 +28,20 @@ import (
 const statusTimeout = 2 * time.Second
 
 // statusPages returns the status pages of the processes that the arguments and flags select.
-func statusPages(cmd *cobra.Command, addresses []string, data string, api *apiFlags) ([]page, error) {
+func statusPages(cmd *cobra.Command, addresses []string, data string) ([]page, error) {
 	targets, err := adminPages(addresses)
 	if err != nil {
 		return nil, err
 	}
 	if len(addresses) == 0 {
-		given := api.kubeconfig != ""
+		kubeconfig := cli.KubeconfigOf(cmd)
+		given := kubeconfig.File != ""
 		if !given {
 			targets, err = dev.AdminPages(data)
 			given = err != nil && !cmd.Flags().Changed("data") && os.Getenv("KUBECONFIG") != ""
 		}
 		if given {
-			c, err := api.client()
+			c, err := kubeconfig.Open()
 			if err != nil {
 				return nil, err
 			}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity/join"
 )
 
@@ -14,7 +15,7 @@ func writeCertificates(out io.Writer, pages []page) {
 	lines := map[string]bool{}
 	renews := func(who string, s *join.Status) {
 		if s != nil && s.Error != "" {
-			lines[fmt.Sprintf("%s can't renew its certificate, which expires at %s: %s", who, date(s.Expires), s.Error)] = true
+			lines[fmt.Sprintf("%s can't renew its certificate, which expires at %s: %s", who, plain.Date(s.Expires), s.Error)] = true
 		}
 	}
 	for _, p := range pages {

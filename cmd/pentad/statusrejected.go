@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 )
 
 // writeRejected lists the policies that data planes have rejected.
@@ -23,7 +25,7 @@ func writeRejected(out io.Writer, all []page) {
 			title = ""
 			for _, r := range policy.By {
 				line := fmt.Sprintf("%s (%s) refused the %s %s: %s", r.Node, r.Identity, typeName(r.Type), r.Name, r.Reason)
-				fmt.Fprintf(out, "      %s\n", strings.Map(printed, line))
+				fmt.Fprintf(out, "      %s\n", strings.Map(plain.Printed, line))
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 )
 
 // shownRed limits the red checks of one store in the status.
@@ -25,10 +27,10 @@ func writeStoresVerdict(out io.Writer, all []page) {
 	}
 	counts := fmt.Sprintf("%d green, %d yellow", len(knows.Stores)-yellow-len(red), yellow)
 	if len(red) == 0 {
-		writeLine(out, "prechecks of stores: %s, none red", counts)
+		plain.Line(out, "prechecks of stores: %s, none red", counts)
 		return
 	}
-	writeLine(out, "prechecks of stores: %s, %d RED: %s", counts, len(red), few(red, shownLeft))
+	plain.Line(out, "prechecks of stores: %s, %d RED: %s", counts, len(red), plain.Few(red, shownLeft))
 }
 
 // writeRedChecks writes the red checks of stores, with their remedies.
@@ -50,10 +52,10 @@ func writeRedChecks(out io.Writer, all []page) {
 			return
 		}
 		for _, line := range s.Red[:min(len(s.Red), shownRed)] {
-			writeLine(out, "  - store %s, %s", s.Name, line)
+			plain.Line(out, "  - store %s, %s", s.Name, line)
 		}
 		if more := len(s.Red) - shownRed; more > 0 {
-			writeLine(out, "  - store %s has %d more", s.Name, more)
+			plain.Line(out, "  - store %s has %d more", s.Name, more)
 		}
 	}
 }

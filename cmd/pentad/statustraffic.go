@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
 )
@@ -69,7 +70,7 @@ func writeShifts(out io.Writer, all []page) {
 		if s.Drops {
 			phase += ", drops calls"
 		}
-		fmt.Fprintf(out, "  - %s (%s): %s\n", s.Name, phase, strings.Map(printed, s.Message))
+		fmt.Fprintf(out, "  - %s (%s): %s\n", s.Name, phase, strings.Map(plain.Printed, s.Message))
 	}
 }
 

@@ -8,14 +8,25 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/server"
 )
 
 // availableWithin is the longest time since the leader heard a voter for which that voter counts as available.
 const availableWithin = 2 * time.Second
 
-// writeVerdict writes the most important line first: whether writes go on, which voters are missing, and how many more may be lost.
-func writeVerdict(out io.Writer, pages []page) {
+// verdict says whether the servers of one Raft cluster accept writes.
+type verdict struct {
+	Cluster string `json:"cluster"`
+	// Servers are those that answered.
+	Servers []string `json:"servers"`
+	// Writes is yes, no, or unknown if the servers know a leader that did not answer itself.
+	Writes  string `json:"writes"`
+	Message string `json:"message"`
+}
+
+// verdicts returns a verdict for each Raft cluster whose servers answered, the largest first.
+func verdicts(pages []page) []verdict {
 	byCluster := map[string][]*server.Status{}
 	for _, p := range pages {
 		if p.server != nil && p.err == nil && p.server.Cluster != "" {
@@ -29,12 +40,23 @@ func writeVerdict(out io.Writer, pages []page) {
 	slices.SortFunc(clusters, func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(byCluster[b]), len(byCluster[a])), cmp.Compare(a, b))
 	})
+	all := []verdict{}
 	for _, id := range clusters {
+		writes, message := judge(byCluster[id])
+		all = append(all, verdict{id, names(byCluster[id]), writes, message})
+	}
+	return all
+}
+
+// writeVerdict writes the most important line first: whether writes go on, which voters are missing, and how many more may be lost.
+func writeVerdict(out io.Writer, pages []page) {
+	clusters := verdicts(pages)
+	for _, v := range clusters {
 		of := ""
 		if len(clusters) > 1 {
-			of = fmt.Sprintf("cluster %s (%s): ", id, strings.Join(names(byCluster[id]), ", "))
+			of = fmt.Sprintf("cluster %s (%s): ", v.Cluster, strings.Join(v.Servers, ", "))
 		}
-		fmt.Fprintf(out, "%s%s\n", of, verdict(byCluster[id]))
+		fmt.Fprintf(out, "%s%s\n", of, v.Message)
 	}
 	if len(clusters) > 1 {
 		fmt.Fprintln(out, "These servers are not of one estate: one of the clusters is from before a restore, or is a copy. Stop its servers.")
@@ -45,8 +67,8 @@ func writeVerdict(out io.Writer, pages []page) {
 	}
 }
 
-// verdict returns the line for one cluster, from its servers that answered.
-func verdict(answered []*server.Status) string {
+// judge returns the verdict for one cluster, from its servers that answered.
+func judge(answered []*server.Status) (writes, message string) {
 	var leader, newest *server.Status
 	for _, s := range answered {
 		if s.Raft.State == "leader" && (leader == nil || s.Raft.Term > leader.Raft.Term) {
@@ -60,7 +82,7 @@ func verdict(answered []*server.Status) string {
 		return underLeader(leader, full(answered))
 	}
 	if at := slices.IndexFunc(answered, func(s *server.Status) bool { return s.Raft.Leader != "" }); at >= 0 {
-		return fmt.Sprintf("server %s is the leader, according to server %s: also ask the leader, which knows the missing voters",
+		return "unknown", fmt.Sprintf("server %s is the leader, according to server %s: also ask the leader, which knows the missing voters",
 			answered[at].Raft.Leader, answered[at].Name)
 	}
 	voters := voters(newest)
@@ -72,12 +94,12 @@ func verdict(answered []*server.Status) string {
 	if heard := lastLeader(answered); heard > 0 {
 		said += fmt.Sprintf("; the last contact with a leader was %s ago", heard.Round(time.Second))
 	}
-	return said
+	return "no", said
 }
 
 // underLeader returns the verdict while there is a leader. A voter is available if the leader hears it. Voters in full don't count,
 // because they can't store entries on their full disks.
-func underLeader(leader *server.Status, full []string) string {
+func underLeader(leader *server.Status, full []string) (writes, message string) {
 	voters := voters(leader)
 	var missing []string
 	there := 0
@@ -89,16 +111,17 @@ func underLeader(leader *server.Status, full []string) string {
 		case name == leader.Name, at >= 0 && leader.Members[at].Heard >= 0 && leader.Members[at].Heard <= availableWithin:
 			there++
 		case at >= 0:
-			missing = append(missing, fmt.Sprintf("%s (not heard for %s)", name, heard(leader.Members[at].Heard)))
+			missing = append(missing, fmt.Sprintf("%s (not heard for %s)", name, plain.Heard(leader.Members[at].Heard)))
 		default:
 			missing = append(missing, name)
 		}
 	}
 	needed := majority(len(voters))
 	said := fmt.Sprintf("server %s is the leader; %d of %d voters are available, %d are needed: ", leader.Name, there, len(voters), needed)
+	writes = "yes"
 	switch spare := there - needed; {
 	case spare < 0:
-		said = "NO WRITES: " + said + "too few"
+		writes, said = "no", "NO WRITES: "+said+"too few"
 	case spare == 0 && len(missing) > 0:
 		said += "writes go on, NOT ONE more may be lost"
 	case spare == 0:
@@ -109,7 +132,7 @@ func underLeader(leader *server.Status, full []string) string {
 	if len(missing) > 0 {
 		said += "; missing: " + strings.Join(missing, ", ")
 	}
-	return said
+	return writes, said
 }
 
 func full(answered []*server.Status) (all []string) {

@@ -1,15 +1,19 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+)
 
 func newStoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "store",
 		Aliases: []string{"stores"},
-		Short:   "Run, find and check the databases of units",
-		Long: `A Store is an object of the API. It declares a database with a primary and standbys in several centers. A keeper runs beside each
-member, and carries out the orders of switchovers. See docs/concepts/stores.md.`,
+		Short:   "Find and check the databases of units",
+		Long: `A Store is an object of the API. It declares a database with a primary and standbys in several centers. "pentad keeper" runs beside
+each member, and carries out the orders of switchovers. See docs/concepts/stores.md.`,
 	}
-	cmd.AddCommand(newStoreRunCommand(), newStoreDSNCommand(), newStoreListCommand(), newStoreShowCommand())
+	cmd.AddCommand(cli.Older(newKeeperCommand("run"), "keeper"), newStoreDSNCommand(), newStoreListCommand(), newStoreShowCommand())
 	return cmd
 }

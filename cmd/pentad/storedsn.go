@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 )
@@ -27,7 +30,6 @@ var dsnName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,63}$`)
 type dsnOptions struct{ format, database, user string }
 
 func newStoreDSNCommand() *cobra.Command {
-	var api apiFlags
 	var options dsnOptions
 	cmd := &cobra.Command{
 		Use:   "dsn NAME",
@@ -43,33 +45,29 @@ Other clients, which include most for MariaDB, can't choose a member. Give them 
 primary. See docs/guides/connect/stores/applications.md.`,
 		Example: `  psql "$(pentad store dsn orders --database shop --user app)"
   etcdctl --endpoints "$(pentad store dsn locks)" get key`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := options.validate(); err != nil {
-				return err
-			}
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			store, err := c.Stores().Get(cmd.Context(), args[0], metav1.GetOptions{})
-			if err != nil {
-				return err
-			}
-			dsn, err := options.connectionString(store)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), dsn)
-			return err
-		},
+		Args:    cli.ExactArgs("NAME"),
+		PreRunE: func(*cobra.Command, []string) error { return options.validate() },
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&options.format, "format", "", "libpq, jdbc or hosts (default: it depends on the store's driver)")
 	cmd.Flags().StringVar(&options.database, "database", "", "the `name` of a database to put into the string")
 	cmd.Flags().StringVar(&options.user, "user", "", "the `name` of a user to put into the string")
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (storeDSN, error) {
+		store, err := c.Stores().Get(cmd.Context(), args[0], metav1.GetOptions{})
+		if err != nil {
+			return storeDSN{}, err
+		}
+		dsn, err := options.connectionString(store)
+		return storeDSN{store.Name, dsn}, err
+	}, func(out io.Writer, found storeDSN) error {
+		_, err := fmt.Fprintln(out, found.DSN)
+		return err
+	})
+}
+
+// storeDSN is the answer of pentad store dsn.
+type storeDSN struct {
+	Store string `json:"store"`
+	DSN   string `json:"dsn"`
 }
 
 func (o dsnOptions) validate() error {

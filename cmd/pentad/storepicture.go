@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/unitization/fence"
@@ -67,10 +68,10 @@ func writeMove(out io.Writer, m answers.StoreMove) {
 		if scale := max(whole, sum); drawn && took > 0 {
 			bar = strings.Repeat("#", max(1, int(float64(took)/float64(scale)*pauseWidth+0.5)))
 		}
-		writeLine(out, "  %-*s %8s  %-*s  %s", len("Promote ")+members, label, brief(took), pauseWidth, bar, text)
+		plain.Line(out, "  %-*s %8s  %-*s  %s", len("Promote ")+members, label, brief(took), pauseWidth, bar, text)
 	}
 	if m.WithoutWrites == nil {
-		writeLine(out, "  without writes: not measured")
+		plain.Line(out, "  without writes: not measured")
 	} else {
 		row("without writes", whole, true, "from the database's log")
 	}
@@ -87,15 +88,15 @@ func writeMove(out io.Writer, m answers.StoreMove) {
 func writeLosses(out io.Writer, m answers.StoreMove) {
 	switch {
 	case m.Loss != nil:
-		writeLine(out, "  lost: %s", describeLoss(*m.Loss))
+		plain.Line(out, "  lost: %s", describeLoss(*m.Loss))
 	case m.Estimate != nil:
-		writeLine(out, "  lost: an estimate until %s is back: the writes of %s (%d bytes), which is the last reported lag, and any after that report",
+		plain.Line(out, "  lost: an estimate until %s is back: the writes of %s (%d bytes), which is the last reported lag, and any after that report",
 			m.From, brief(m.Estimate.Age), m.Estimate.Bytes)
 	case m.LossUnknown:
-		writeLine(out, "  lost: unknown until %s is back", m.From)
+		plain.Line(out, "  lost: unknown until %s is back", m.From)
 	}
 	for _, l := range m.OtherLosses {
-		writeLine(out, "  removed at %s when it followed: %s", l.Member, describeLoss(l))
+		plain.Line(out, "  removed at %s when it followed: %s", l.Member, describeLoss(l))
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -21,9 +23,11 @@ func newStoreListCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List the stores, with their primaries and the results of their prechecks",
 		Long:  "List the stores, with the last reports of their keepers. The command needs no quorum. See docs/guides/connect/stores/precheck.md.",
-		Args:  exactArgs(),
+		Args:  cli.ExactArgs(),
 	}
-	return showing(cmd, func(c *client.Client, _ []string) (*answers.Stores, error) { return c.StoreStates(cmd.Context()) }, writeStoreList)
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, _ []string) (*answers.Stores, error) {
+		return c.StoreStates(cmd.Context())
+	}, buffered(writeStoreList))
 }
 
 func newStoreShowCommand() *cobra.Command {
@@ -31,42 +35,21 @@ func newStoreShowCommand() *cobra.Command {
 		Use:   "show NAME",
 		Short: "Show the members of a store, its precheck, and what its last switchovers cost",
 		Long:  "Show the last reports of a store's keepers. The command needs no quorum. See docs/guides/connect/stores/precheck.md.",
-		Args:  exactArgs("NAME"),
+		Args:  cli.ExactArgs("NAME"),
 	}
-	read := func(c *client.Client, args []string) (*answers.OneStore, error) {
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (*answers.OneStore, error) {
 		return c.StoreState(cmd.Context(), args[0])
-	}
-	return showing(cmd, read, writeStore)
+	}, buffered(writeStore))
 }
 
-// showing makes cmd read an answer from the API, and print it as text or as JSON.
-func showing[T any](cmd *cobra.Command, read func(*client.Client, []string) (T, error), write func(*bytes.Buffer, T)) *cobra.Command {
-	var api apiFlags
-	var output string
-	api.register(cmd)
-	outputFlag(cmd, &output)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkOutput(output); err != nil {
-			return err
-		}
-		c, err := api.client()
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		found, err := read(c, args)
-		switch {
-		case err != nil:
-			return err
-		case output == "json":
-			return writeJSON(cmd.OutOrStdout(), found)
-		}
+// buffered lets write ignore the errors of its writes.
+func buffered[T any](write func(*bytes.Buffer, T)) func(io.Writer, T) error {
+	return func(out io.Writer, answer T) error {
 		b := &bytes.Buffer{}
-		write(b, found)
-		_, err = b.WriteTo(cmd.OutOrStdout())
+		write(b, answer)
+		_, err := b.WriteTo(out)
 		return err
 	}
-	return cmd
 }
 
 func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
@@ -92,14 +75,14 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 		}
 	}
 	// Writes to a Buffer don't fail.
-	_ = writeTable(b, []string{"STORE", "DRIVER", "REPLICATION", "PRIMARY", "STATE", "UP", "LAG", "PRECHECK", "SWITCHOVER"}, rows)
+	_ = plain.Table(b, []string{"STORE", "DRIVER", "REPLICATION", "PRIMARY", "STATE", "UP", "LAG", "PRECHECK", "SWITCHOVER"}, rows)
 	_ = writeNotes(b, red)
 }
 
 func writeStore(b *bytes.Buffer, s *answers.OneStore) {
-	writeLine(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
+	plain.Line(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
 	if s.Switchover != "" {
-		writeLine(b, "A switchover moves it now: see `pentad switchover explain %s`.", s.Switchover)
+		plain.Line(b, "A switchover moves it now: see `pentad switchover explain %s`.", s.Switchover)
 	}
 	var rows [][]string
 	for _, m := range s.Members {
@@ -110,13 +93,13 @@ func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 		rows = append(rows, []string{m.Center, m.Cluster, m.Address, m.Role, m.State, m.Version, lag, m.Light, m.Doing})
 	}
 	fmt.Fprintln(b)
-	_ = writeTable(b, []string{"MEMBER", "CLUSTER", "ADDRESS", "ROLE", "STATE", "VERSION", "LAG", "PRECHECK", "DOING"}, rows)
+	_ = plain.Table(b, []string{"MEMBER", "CLUSTER", "ADDRESS", "ROLE", "STATE", "VERSION", "LAG", "PRECHECK", "DOING"}, rows)
 	if s.Driver == v1alpha1.DriverWebhook {
 		fmt.Fprintln(b, "\nThe driver webhook has no precheck, and measures nothing.")
 		return
 	}
 	fmt.Fprintln(b)
-	writeLine(b, "precheck: %s", s.Light)
+	plain.Line(b, "precheck: %s", s.Light)
 	writeChecks(b, s.Checks)
 	for _, m := range s.Moves {
 		title := m.Switchover + " (deleted)"
@@ -124,7 +107,7 @@ func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 			title = fmt.Sprintf("%s (%s, %s), %s -> %s", m.Switchover, m.Mode, m.Phase, m.From, m.To)
 		}
 		fmt.Fprintln(b)
-		writeLine(b, "switchover %s, %s", title, m.Time.Format(time.RFC3339))
+		plain.Line(b, "switchover %s, %s", title, m.Time.Format(time.RFC3339))
 		writeMove(b, m)
 	}
 }
@@ -136,16 +119,11 @@ func writeChecks(out io.Writer, checks []answers.StoreCheck) {
 		members, names = max(members, len(c.Member)), max(names, len(c.Name))
 	}
 	for _, c := range checks {
-		writeLine(out, "  %-6s  %-*s  %-*s  %s", c.Light, members, cmp.Or(c.Member, "store"), names, c.Name, c.Finding)
+		plain.Line(out, "  %-6s  %-*s  %-*s  %s", c.Light, members, cmp.Or(c.Member, "store"), names, c.Name, c.Finding)
 		if c.Remedy != "" {
-			writeLine(out, "  %-6s  %*s  -> %s", "", members+names+2, "", c.Remedy)
+			plain.Line(out, "  %-6s  %*s  -> %s", "", members+names+2, "", c.Remedy)
 		}
 	}
-}
-
-// writeLine writes one line, which may contain text from anywhere.
-func writeLine(out io.Writer, format string, args ...any) {
-	fmt.Fprintln(out, strings.TrimRight(strings.Map(printed, fmt.Sprintf(format, args...)), " "))
 }
 
 func driverOf(s answers.Store) string {

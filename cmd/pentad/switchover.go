@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/object"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
@@ -19,41 +23,36 @@ import (
 func newSwitchoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "switchover",
-		Short: "Explain, approve or abort a switchover",
+		Short: "Move units and stores between centers: list, explain, approve or abort switchovers",
 		Long: `A Switchover is an object of the API. Apply one (see docs/examples), look at its plan, approve it, and follow its progress. See
 docs/concepts/units.md.`,
-		Args: exactArgs(),
+		Args: cli.ExactArgs(),
 	}
+	cmd.AddCommand(object.Commands(v1alpha1.KindSwitchover, (*client.Client).Switchovers)...)
 	cmd.AddCommand(newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand())
 	return cmd
 }
 
 func newSwitchoverExplainCommand() *cobra.Command {
-	var api apiFlags
 	cmd := &cobra.Command{
 		Use:   "explain NAME",
 		Short: "Show the plan of a switchover, its progress, what it waits for, and what to do next",
-		Args:  exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			s, err := c.Switchovers().Get(cmd.Context(), args[0], metav1.GetOptions{})
-			if err != nil {
-				return err
-			}
-			waiting, err := c.ExplainSwitchover(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			explainSwitchover(cmd.OutOrStdout(), s, waiting)
-			return nil
-		},
+		Args:  cli.ExactArgs("NAME"),
 	}
-	api.register(cmd)
-	return cmd
+	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (explainedSwitchover, error) {
+		s, err := c.Switchovers().Get(cmd.Context(), args[0], metav1.GetOptions{})
+		if err != nil {
+			return explainedSwitchover{}, err
+		}
+		waiting, err := c.ExplainSwitchover(cmd.Context(), args[0])
+		return explainedSwitchover{s, waiting}, err
+	}, buffered(func(b *bytes.Buffer, e explainedSwitchover) { explainSwitchover(b, e.Switchover, e.Explanation) }))
+}
+
+// explainedSwitchover is the answer of pentad switchover explain.
+type explainedSwitchover struct {
+	Switchover *v1alpha1.Switchover `json:"switchover"`
+	*client.Explanation
 }
 
 // explainSwitchover writes the plan and the progress of a switchover.
@@ -116,7 +115,6 @@ func writePlan(out io.Writer, s *v1alpha1.Switchover) {
 }
 
 func newSwitchoverApproveCommand() *cobra.Command {
-	var api apiFlags
 	var hash string
 	var ignorePrecheck bool
 	cmd := &cobra.Command{
@@ -126,13 +124,8 @@ func newSwitchoverApproveCommand() *cobra.Command {
 it approves the plan with that hash, and fails if the plan has changed.
 
 Stores with keepers have a precheck. The servers refuse the approval while a check is red. See docs/guides/connect/stores/precheck.md.`,
-		Args: exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args: cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			planned, err := c.Switchovers().Get(cmd.Context(), args[0], metav1.GetOptions{})
 			if err != nil {
 				return err
@@ -159,9 +152,8 @@ Stores with keepers have a precheck. The servers refuse the approval while a che
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
 	cmd.Flags().BoolVar(&ignorePrecheck, "ignore-precheck", false, "approve although a check of a store is red; the audit log and an event record it")
 	return cmd
@@ -174,7 +166,7 @@ func readPrecheck(cmd *cobra.Command, c *client.Client, s *v1alpha1.Switchover) 
 	}
 	found, err := c.ExplainSwitchover(cmd.Context(), s.Name)
 	if err != nil {
-		writeLine(cmd.ErrOrStderr(), "pentad: can't show the precheck: %v", err)
+		plain.Line(cmd.ErrOrStderr(), "pentad: can't show the precheck: %v", err)
 		return nil
 	}
 	return found.Precheck
@@ -186,7 +178,7 @@ func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover, precheck []answers.
 	writePlan(cmd.OutOrStdout(), s)
 	writePrecheck(cmd.OutOrStdout(), precheck)
 	if red := redStores(precheck); len(red) > 0 && !ignorePrecheck {
-		return "", process.Usagef("not approved: the precheck of %s is red: correct what it found, or use --ignore-precheck", few(red, shownLeft))
+		return "", process.Usagef("not approved: the precheck of %s is red: correct what it found, or use --ignore-precheck", plain.Few(red, shownLeft))
 	}
 	return s.Status.PlanHash, confirm(cmd, fmt.Sprintf("Begin %s (%s)?", s.Name, s.Spec.Mode))
 }
@@ -202,27 +194,20 @@ func confirm(cmd *cobra.Command, question string) error {
 }
 
 func newSwitchoverAbortCommand() *cobra.Command {
-	var api apiFlags
 	var reason string
 	cmd := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll back a switchover that is not committed yet",
-		Args:  exactArgs("NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := api.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
+		Args:  cli.ExactArgs("NAME"),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			s, err := c.Switchovers().Abort(cmd.Context(), args[0], reason)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
 			return nil
-		},
+		}),
 	}
-	api.register(cmd)
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for the history of the switchover")
 	return cmd
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -24,12 +25,12 @@ func writePrecheck(out io.Writer, all []answers.StorePrecheck) {
 			return c.Light == answers.Green && (len(all) > detailedStores || c.Name != answers.CheckLossLimit && c.Name != fence.CheckSessions)
 		})
 		fmt.Fprintln(out)
-		writeLine(out, "precheck of store %s: %s", p.Store, p.Light)
+		plain.Line(out, "precheck of store %s: %s", p.Store, p.Light)
 		writeChecks(out, shown)
 		if hidden := len(p.Checks) - len(shown); hidden == 1 {
-			writeLine(out, "  1 more check is green: see `pentad store show %s`", p.Store)
+			plain.Line(out, "  1 more check is green: see `pentad store show %s`", p.Store)
 		} else if hidden > 1 {
-			writeLine(out, "  %d more checks are green: see `pentad store show %s`", hidden, p.Store)
+			plain.Line(out, "  %d more checks are green: see `pentad store show %s`", hidden, p.Store)
 		}
 	}
 	if green > 0 {
@@ -55,7 +56,7 @@ func writeMeasured(out io.Writer, moves []answers.StoreMove) {
 			fmt.Fprintln(out)
 		}
 		if detailed {
-			writeLine(out, "store %s, %s -> %s:", m.Store, m.From, m.To)
+			plain.Line(out, "store %s, %s -> %s:", m.Store, m.From, m.To)
 			writeMove(out, m)
 			continue
 		}
@@ -63,7 +64,7 @@ func writeMeasured(out io.Writer, moves []answers.StoreMove) {
 		if m.WithoutWrites != nil {
 			pause = brief(*m.WithoutWrites)
 		}
-		writeLine(out, "store %s, %s -> %s, without writes: %s", m.Store, m.From, m.To, pause)
+		plain.Line(out, "store %s, %s -> %s, without writes: %s", m.Store, m.From, m.To, pause)
 		writeLosses(out, m)
 	}
 }

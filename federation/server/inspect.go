@@ -13,16 +13,17 @@ import (
 type Inspection struct {
 	backup.Header
 	// Objects is the number of objects of each kind.
-	Objects map[string]int
+	Objects map[string]int `json:"objects"`
 	// Servers is the number of servers in the estate, and Voters how many of them operators want to vote.
-	Servers, Voters int
+	Servers int `json:"servers"`
+	Voters  int `json:"voters"`
 	// Tokens is how many tokens could still be used when the backup was taken. After a restore, none of them can.
-	Tokens int
+	Tokens int `json:"tokens"`
 	// Epoch is the highest epoch of shard ownership, Shards the number of owned shard ranges, and Running the number of
 	// unfinished switchovers.
-	Epoch   uint64
-	Shards  int
-	Running int
+	Epoch   uint64 `json:"epoch,string"`
+	Shards  int    `json:"shardRanges"`
+	Running int    `json:"runningSwitchovers"`
 }
 
 // Inspect reads a backup to its end, as a restore would, and describes its contents. It returns a UsageError for every backup

@@ -10,9 +10,9 @@ import (
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
-func newStoreRunCommand() *cobra.Command {
+func newKeeperCommand(name string) *cobra.Command {
 	var cmd *cobra.Command
-	cmd = processCommand("run", "Run the keeper of one member: it starts the database, and carries out the orders of switchovers",
+	cmd = processCommand(name, "Run the keeper of a store's member: it starts the database, and carries out the orders of switchovers",
 		func(config keeper.Config, log *slog.Logger) (*keeper.Keeper, error) {
 			if err := config.BecomeUser(); err != nil {
 				return nil, err

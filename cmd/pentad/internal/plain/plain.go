@@ -1,0 +1,81 @@
+// Package plain writes the plain text that commands print for people.
+package plain
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Table writes rows below their titles. A column without any value is left out, and lines end without spaces. Cells may contain
+// text from anywhere: what can't be printed is replaced.
+func Table(out io.Writer, titles []string, rows [][]string) error {
+	widths := make([]int, len(titles))
+	for _, row := range rows {
+		for i, cell := range row {
+			row[i] = strings.Map(Printed, cell)
+			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
+		}
+	}
+	for _, row := range append([][]string{titles}, rows...) {
+		line := ""
+		for i, cell := range row {
+			if widths[i] > 0 {
+				line += cell + strings.Repeat(" ", max(widths[i], len(titles[i]))-utf8.RuneCountInString(cell)+2)
+			}
+		}
+		if _, err := fmt.Fprintln(out, strings.TrimRight(line, " ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Printed returns what stands for a character in a line: control characters could end it, or change the terminal.
+func Printed(r rune) rune {
+	switch {
+	case unicode.IsPrint(r):
+		return r
+	case unicode.IsSpace(r):
+		return ' '
+	default:
+		return unicode.ReplacementChar
+	}
+}
+
+// Few lists names, but only some of a long list.
+func Few(names []string, most int) string {
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// Section writes a table after an empty line. Without rows it writes nothing.
+func Section(out io.Writer, titles []string, rows [][]string) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(out)
+	return Table(out, titles, rows)
+}
+
+// Line writes one line, which may contain text from anywhere.
+func Line(out io.Writer, format string, args ...any) {
+	fmt.Fprintln(out, strings.TrimRight(strings.Map(Printed, fmt.Sprintf(format, args...)), " "))
+}
+
+// Heard formats how long ago the leader heard a server. A negative time means that it never did since its election, so the server
+// may have been silent for longer.
+func Heard(ago time.Duration) string {
+	if ago < 0 {
+		return ">" + (-ago).Round(100*time.Millisecond).String()
+	}
+	return ago.Round(100 * time.Millisecond).String()
+}
+
+// Date formats a time in UTC, to the minute.
+func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
