@@ -26,7 +26,7 @@ const (
 	RoleServer  Role = "server"
 	RoleRelay   Role = "relay"
 	RoleAgent   Role = "agent"
-	RoleKeeper  Role = "keeper" // "pentad store run", with its fuse and its database
+	RoleKeeper  Role = "keeper" // "pentad keeper", with its fuse and its database
 	RoleSample  Role = "sample"
 	RolePython  Role = "python" // an instance of the shop's service
 	RoleSidecar Role = "sidecar"

@@ -62,7 +62,7 @@ func (l Load) Of(service string) (uint64, error) {
 			return 0, nil
 		}
 	}
-	return 0, fmt.Errorf("%w %q: cluster %s doesn't export it; `pentad services --cluster %[3]s` lists its services", ErrNoService, service, l.Cluster)
+	return 0, fmt.Errorf("%w %q: cluster %s doesn't export it; `pentad service list --cluster %[3]s` lists its services", ErrNoService, service, l.Cluster)
 }
 
 // All returns the result of Of for every service that has one.

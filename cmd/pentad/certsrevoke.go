@@ -20,7 +20,7 @@ func newCertsRevokeCommand() *cobra.Command {
 open connections, and the identity can't renew its certificate. ROLE is agent, relay, workload or operator; the role cluster
 stands for the agent, the relays and the pods of a cluster.
 
-To accept the identity again with a new key, use "pentad certs invite". To undo a mistake, use "pentad certs restore".`
+To accept the identity again with a new key, use "pentad token create". To undo a mistake, use "pentad certs restore".`
 	cmd.Example = `  pentad certs revoke agent hz-a-vm --reason "the machine was stolen"
   pentad certs revoke cluster hz-a-vm`
 	cmd.Flags().StringVar(&reason, "reason", "", "a `sentence` that servers send when they refuse the identity, and that \"pentad certs list\" shows")

@@ -55,7 +55,7 @@ const pausesFrom = 4
 func warnOfLeader(ctx context.Context, out io.Writer, c *client.Client) error {
 	members, err := c.Members(ctx)
 	if err != nil {
-		return fmt.Errorf("the pause is stored, but the version of the leader is unknown, and an old one ignores pauses: run pentad member list: %w", err)
+		return fmt.Errorf("the pause is stored, but the version of the leader is unknown, and an old one ignores pauses: run pentad raft list: %w", err)
 	}
 	at := slices.IndexFunc(members.Members, func(m client.Member) bool { return m.Leader })
 	if at < 0 || members.Members[at].Level >= pausesFrom {
@@ -65,10 +65,10 @@ func warnOfLeader(ctx context.Context, out io.Writer, c *client.Client) error {
 		members.Members[at].Version)
 	able := slices.IndexFunc(members.Members, func(m client.Member) bool { return m.Level >= pausesFrom && m.Role == "voter" })
 	if able < 0 {
-		fmt.Fprintln(out, "Upgrade a voter, then make it the leader: pentad member transfer NAME")
+		fmt.Fprintln(out, "Upgrade a voter, then make it the leader: pentad raft transfer NAME")
 		return nil
 	}
-	fmt.Fprintf(out, "Make another server the leader: pentad member transfer %s\n", members.Members[able].Name)
+	fmt.Fprintf(out, "Make another server the leader: pentad raft transfer %s\n", members.Members[able].Name)
 	return nil
 }
 

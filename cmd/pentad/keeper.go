@@ -24,7 +24,7 @@ func newKeeperCommand(name string) *cobra.Command {
 
 COMMAND starts the database's server in the foreground. The drivers quorum and patroni take none, because something else manages
 their servers. The database starts closed, and ends with the keeper. See docs/guides/connect/stores/keeper.md.`
-	cmd.Example = "  pentad store run --config /etc/pentad/keeper.yaml -- /usr/lib/postgresql/15/bin/postgres -D /var/lib/postgresql/15/main"
+	cmd.Example = "  pentad keeper --config /etc/pentad/keeper.yaml -- /usr/lib/postgresql/15/bin/postgres -D /var/lib/postgresql/15/main"
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
 			return process.Usagef("%q stands before --: put the server's whole command after -- (see %s --help)", args[0], cmd.CommandPath())

@@ -96,8 +96,9 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	a := &admin{t: t, dir: t.TempDir()}
 	a.prepareServer()
 	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins", "--out-dir", "alice")
-	kubeconfig := filepath.Join(a.dir, "alice", "kubeconfig")
+	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
+	a.pentad("certs", "issue", "operator", "bob", "--group", "pentad:admins", "--out-dir", "bob")
+	kubeconfig := filepath.Join(a.dir, "bob", "kubeconfig")
 	a.declare(kubeconfig)
 	args := func(line string) []string { return append([]string{"--kubeconfig", kubeconfig}, strings.Fields(line)...) }
 	run := func(line string) string { return a.pentad(args(line)...) }
@@ -117,7 +118,7 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 		"region list": "hz-a", "region show hangzhou": "hz-a", "raft list": "voter", "raft show hz-a": "voter",
 		"switchover list": "Switchover", "shift list": "TrafficShift", "token list": "agent/hz-a-vm", "token show " + tokens[0].Name: "revoked",
 		"status": "writes go on", "backup verify new.backup": "new.backup", "backup verify old.backup": "old.backup",
-		"certs show alice": "operator alice", "version": "go1",
+		"certs show bob": "operator bob", "version": "go1",
 	} {
 		demand(t, run(line), want)
 		for _, format := range []string{"json", "yaml"} {

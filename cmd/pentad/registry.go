@@ -111,7 +111,7 @@ spec.export.confirmedRemoval, and shows the progress. With --code it doesn't ask
 						return err
 					}
 				case code != e.RemovalCode:
-					return process.Usagef("--code: %q is not the code of the removal that waits: see `pentad registry %s`", code, name)
+					return process.Usagef("--code: %q is not the code of the removal that waits: see `pentad registry show %s`", code, name)
 				}
 				generation, err := changeExport(cmd.Context(), registries, name, func(x *v1alpha1.RegistryExport) { x.ConfirmedRemoval = e.RemovalCode })
 				if err != nil {
@@ -188,7 +188,7 @@ func (f *exportFlags) follow(cmd *cobra.Command, registries client.Registries, n
 	done func(*answers.RegistryExport) (bool, error)) error {
 	out := cmd.OutOrStdout()
 	if f.wait == 0 {
-		fmt.Fprintf(out, "%s is changed. `pentad registry %s` shows the progress.\n", name, name)
+		fmt.Fprintf(out, "%s is changed. `pentad registry show %s` shows the progress.\n", name, name)
 		return nil
 	}
 	shown := ""
@@ -212,7 +212,7 @@ func (f *exportFlags) follow(cmd *cobra.Command, registries client.Registries, n
 		case <-time.After(exportPoll):
 		}
 	}
-	return fmt.Errorf("registry %s: not finished after %s. The agent goes on, and `pentad registry %s` shows the progress", name, f.wait, name)
+	return fmt.Errorf("registry %s: not finished after %s. The agent goes on, and `pentad registry show %s` shows the progress", name, f.wait, name)
 }
 
 func exportCounts(e *answers.RegistryExport) string {

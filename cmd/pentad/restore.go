@@ -19,7 +19,7 @@ func newRestoreCommand() *cobra.Command {
 		Short: "Start an estate again from a backup, with one server",
 		Long: `Write the state in a backup into the empty data folder of a server. This begins a new life of the estate, with a higher
 incarnation and another cluster id. This server is then the only one: the servers of the old life, and their tokens, are refused.
-Start the server. For each other server, run "pentad member invite", empty its data folder, and let it join.
+Start the server. For each other server, run "pentad token create server", empty its data folder, and let it join.
 
 Changes since the backup are lost. The estate accepts declarations at once, but no unit accepts writes until all old permits must
 have ended, and each store has reported which of its members has the newest data. "pentad status" shows what is still missing.
@@ -76,7 +76,7 @@ func (f *restorationFlags) load(cmd *cobra.Command) (server.Restoration, error) 
 
 func writeNewLife(out io.Writer, r server.Restoration, life server.NewLife) {
 	fmt.Fprintf(out, `into %s: %d objects, cluster %s, incarnation %d
-Next: start server %s. For each other server, run "pentad member invite", empty its data folder, and let it join with the token.
+Next: start server %s. For each other server, run "pentad token create server", empty its data folder, and let it join with the token.
 The estate accepts declarations at once. Units accept writes after all old permits have ended and the stores have reported;
 "pentad status" shows what is still missing.
 `, r.Config.DataDir, life.Objects, life.Cluster, life.Incarnation, r.Config.Name)

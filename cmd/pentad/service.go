@@ -219,7 +219,7 @@ func writeEndpoints(out io.Writer, s *answers.Service) error {
 		return err
 	}
 	if more := s.Total - len(s.Endpoints); more > 0 {
-		fmt.Fprintf(out, "… and %d more endpoints: pentad service %s --all\n", more, s.Name)
+		fmt.Fprintf(out, "… and %d more endpoints: pentad service show %s --all\n", more, s.Name)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ sz-a        hz-a-k8s 70%, sz-a-vm 30%
 ENDPOINT           CLUSTER   NODE  STATE      WHY
 10.1.0.3:9000      hz-a-k8s  n1    not ready  its health check
 [fd00::1]:80,9000  hz-a-k8s  n2    ready
-… and 41 more endpoints: pentad service orders.shop --all
+… and 41 more endpoints: pentad service show orders.shop --all
 `
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)

@@ -25,7 +25,7 @@ func newServiceListCommand(name string) *cobra.Command {
 		Use:   name + " [PART-OF-NAME]",
 		Short: "List all services: where they run, how many endpoints are ready, and what is wrong",
 		Long: `List the services of the estate, as the server that answers first knows them: it needs no leader. READY has the endpoints
-that take calls, of all. "pentad service NAME" shows more of one service.`,
+that take calls, of all. "pentad service show NAME" shows more of one service.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return process.Usagef("%s takes one part of a name at most, not %q (see %s --help)", cmd.CommandPath(), args, cmd.CommandPath())

@@ -17,7 +17,7 @@ type Registry struct {
 	Status RegistryStatus `json:"status,omitempty"`
 }
 
-// RegistryStatus is the observed part of a Registry. It changes at most once a minute. `pentad registry` shows the current values.
+// RegistryStatus is the observed part of a Registry. It changes at most once a minute. `pentad registry list` shows the current values.
 type RegistryStatus struct {
 	// observedGeneration is the generation that this status describes.
 	// +optional

@@ -88,12 +88,12 @@ type StoreMember struct {
 	Patroni *DatabaseDriver `json:"patroni,omitempty"`
 }
 
-// DatabaseDriver drives a member through its keeper, the process "pentad store run" beside the database. The data folder, the start command
+// DatabaseDriver drives a member through its keeper, the process "pentad keeper" beside the database. The data folder, the start command
 // and the passwords are only in the keeper's own configuration.
 type DatabaseDriver struct {
 	// address is host:port of the database, for applications and for the other members.
 	Address string `json:"address"`
-	// keeper is host:port of "pentad store run".
+	// keeper is host:port of "pentad keeper".
 	Keeper string `json:"keeper"`
 }
 

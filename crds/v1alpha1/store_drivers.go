@@ -68,7 +68,7 @@ func (s *StoreSpec) Driver() string {
 	return name
 }
 
-// HasKeepers reports whether "pentad store run" drives the members.
+// HasKeepers reports whether "pentad keeper" drives the members.
 func (s *StoreSpec) HasKeepers() bool { return s.Driver() != DriverWebhook }
 
 // AcknowledgementsNeeded returns how many other members must have a write before it is acknowledged.

@@ -156,7 +156,7 @@ func (e *estate) pentad(args ...string) (string, error) {
 	return strings.Join(strings.Fields(string(out)), " "), err
 }
 
-// shows waits until `pentad registry` prints some texts.
+// shows waits until `pentad registry list` prints some texts.
 func (e *estate) shows(texts ...string) {
 	e.Helper()
 	e.until("pentad registry", func(context.Context) error {

@@ -1,4 +1,4 @@
-// Package registries combines the reports of agents into the state of a Registry: for `pentad registry`, and for the conditions that the
+// Package registries combines the reports of agents into the state of a Registry: for `pentad registry list`, and for the conditions that the
 // leader writes.
 package registries
 

@@ -91,7 +91,7 @@ type Peer struct {
 
 // Join configures how a server joins a running estate.
 type Join struct {
-	// TokenFile contains a token from `pentad member invite`. It is read only while the data folder is empty.
+	// TokenFile contains a token from `pentad token create server`. It is read only while the data folder is empty.
 	TokenFile string `json:"tokenFile"`
 }
 

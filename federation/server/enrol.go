@@ -28,7 +28,7 @@ type verdict struct {
 }
 
 // howToJoin tells an operator how to let a server join. It continues a sentence.
-const howToJoin = "set join.tokenFile to a file with a token of `pentad member invite`"
+const howToJoin = "set join.tokenFile to a file with a token of `pentad token create server`"
 
 // decide derives the next step from this server's own record and the others' answers. A new cluster starts only when
 // all expected servers are up at the same time, expect the same list of servers, and belong to no cluster. So servers
@@ -105,7 +105,7 @@ func byEnrolled(self *intentpb.Server, heard map[string]asked) (v verdict, known
 		default:
 			return verdict{refused: fmt.Errorf("server %s is known to cluster %s with data folder %s, but its folder is now %s, which is "+
 				"empty: its disk was lost with the record of its votes, so it can't continue as the same server: "+
-				"run `pentad member remove %s`, then "+howToJoin,
+				"run `pentad raft remove %s`, then "+howToJoin,
 				name, a.GetCluster(), a.GetFolder(), self.GetFolder(), name)}, true
 		}
 	}

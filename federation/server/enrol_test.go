@@ -54,7 +54,7 @@ func TestTheNextStepOfAServerWithoutACluster(t *testing.T) {
 		"one is enrolled and knows it": {self: s2, heard: map[string]asked{"s1": enrolled("s1", "c", member, "f2"), "s3": down}, enrol: true},
 		"its disk was lost": {self: s2, heard: map[string]asked{"s1": enrolled("s1", "c", other, "f9"), "s3": says(s3)},
 			refuse: "its disk was lost"},
-		"all the others lost theirs": {self: s2, heard: map[string]asked{"s1": says(s1), "s3": enrolled("s3", "c", other, "f9")}, refuse: "pentad member remove s2"},
+		"all the others lost theirs": {self: s2, heard: map[string]asked{"s1": says(s1), "s3": enrolled("s3", "c", other, "f9")}, refuse: "pentad raft remove s2"},
 		"it was removed": {self: s2, heard: map[string]asked{"s1": enrolled("s1", "c", removed, "f2"), "s3": enrolled("s3", "c", member, "f2")},
 			refuse: "was removed"},
 		"nobody knows it":   {self: s2, heard: map[string]asked{"s1": enrolled("s1", "c", unknown, "")}, refuse: "is not known to cluster c"},

@@ -250,7 +250,7 @@ func (s *membership) join(ctx context.Context) error {
 	return nil
 }
 
-// readToken reads a file with the output of `pentad member invite`.
+// readToken reads a file with the output of `pentad token create server`.
 func readToken(path string) ([]byte, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -258,7 +258,7 @@ func readToken(path string) ([]byte, error) {
 	}
 	token, err := base64.RawURLEncoding.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(token) != tokenSize {
-		return nil, process.Usagef("join.tokenFile: %s contains no token: it must contain the line that `pentad member invite` printed",
+		return nil, process.Usagef("join.tokenFile: %s contains no token: it must contain the line that `pentad token create server` printed",
 			path)
 	}
 	return token, nil

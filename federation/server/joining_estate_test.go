@@ -256,7 +256,7 @@ func TestATokenLetsOneKeyInOnce(t *testing.T) {
 	if err != nil || again != files {
 		t.Errorf("a restart without the token's file: %v, %v", again, err)
 	}
-	refused("a new machine without a token", t.TempDir(), "pentad certs invite")
+	refused("a new machine without a token", t.TempDir(), "pentad token create")
 
 	waits := s.invited(identity.RoleAgent, cluster("s1"))
 	s.stop(0)

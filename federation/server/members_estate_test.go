@@ -179,7 +179,7 @@ func TestALostDiskIsRefusedAndTheServerJoinsAgain(t *testing.T) {
 	e.start(2)
 	var usage *process.UsageError
 	if err := e.ended(2); !errors.As(err, &usage) || !strings.Contains(err.Error(), "its disk was lost") ||
-		!strings.Contains(err.Error(), "pentad member remove s3") {
+		!strings.Contains(err.Error(), "pentad raft remove s3") {
 		t.Fatalf("a server without its disk ends with: %v", err)
 	}
 	token := e.invite(c)

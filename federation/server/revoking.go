@@ -61,7 +61,7 @@ func revocable(role, name, domain string) error {
 		string(identity.RoleOperator)}
 	switch {
 	case id.Role == identity.RoleServer:
-		return fmt.Errorf("%w: to remove a server, run `pentad member remove %s`", errRefused, name)
+		return fmt.Errorf("%w: to remove a server, run `pentad raft remove %s`", errRefused, name)
 	case !slices.Contains(roles, role):
 		return fmt.Errorf("%w: role: %q is not one of %q", errRefused, role, roles)
 	case role == clusterRole:

@@ -125,7 +125,7 @@ func (s *operators) revoke(ctx context.Context, name string) (message string, er
 	at := slices.IndexFunc(known, func(t *intentpb.Token) bool { return intent.TokenName(t.GetToken()) == name })
 	switch {
 	case at < 0:
-		return "", fmt.Errorf("token %q: %w: no token has that name (`pentad member tokens` lists them)", name, errToken)
+		return "", fmt.Errorf("token %q: %w: no token has that name (`pentad token list` lists them)", name, errToken)
 	case known[at].GetRevoked():
 		return fmt.Sprintf("token %s was already revoked", name), nil
 	}

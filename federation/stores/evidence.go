@@ -106,7 +106,7 @@ func (m Member) outdated() (why, remedy string) {
 	case m.Findings == nil:
 		return fmt.Sprintf("the agent of cluster %s has reported no findings yet", m.Cluster), "wait a few seconds, then see the agent's log"
 	case m.Findings.GetError() != "":
-		return "the agent gets no findings from the keeper: " + printable(m.Findings.GetError()), "check `pentad store run` on the member's machine"
+		return "the agent gets no findings from the keeper: " + printable(m.Findings.GetError()), "check `pentad keeper` on the member's machine"
 	case m.Age > staleAfter:
 		return fmt.Sprintf("the last findings are %s old", m.Age.Round(time.Second)), "see the log of the agent of cluster " + m.Cluster
 	}

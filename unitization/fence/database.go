@@ -12,7 +12,7 @@ import (
 // ErrNoData is the error of Prepare for an empty data folder. The member is then no primary, and Follow may fill the folder under any token.
 var ErrNoData = errors.New("the data folder is empty")
 
-// Database is the driver for one kind of database. It runs in the keeper beside a member (pentad store run), and may touch the member's
+// Database is the driver for one kind of database. It runs in the keeper beside a member (pentad keeper), and may touch the member's
 // data folder and server.
 //
 // The keeper compares and stores tokens, holds the permit, and calls one step at a time. Status and Inspect may run beside a step. Each step

@@ -67,7 +67,7 @@ type Server struct {
 	GRPC string `json:"grpc"`
 }
 
-// Tokens are the files from `pentad certs invite`.
+// Tokens are the files from `pentad token create`.
 type Tokens struct {
 	Agent string
 	// Relays has one for each of RelayNames, or none.

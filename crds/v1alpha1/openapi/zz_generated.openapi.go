@@ -4914,7 +4914,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_DatabaseDriver(ref common.ReferenceCa
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "DatabaseDriver drives a member through its keeper, the process \"pentad store run\" beside the database. The data folder, the start command and the passwords are only in the keeper's own configuration.",
+				Description: "DatabaseDriver drives a member through its keeper, the process \"pentad keeper\" beside the database. The data folder, the start command and the passwords are only in the keeper's own configuration.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"address": {
@@ -4927,7 +4927,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_DatabaseDriver(ref common.ReferenceCa
 					},
 					"keeper": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keeper is host:port of \"pentad store run\".",
+							Description: "keeper is host:port of \"pentad keeper\".",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -7014,7 +7014,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_RegistryStatus(ref common.ReferenceCa
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "RegistryStatus is the observed part of a Registry. It changes at most once a minute. `pentad registry` shows the current values.",
+				Description: "RegistryStatus is the observed part of a Registry. It changes at most once a minute. `pentad registry list` shows the current values.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"observedGeneration": {

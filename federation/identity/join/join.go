@@ -31,7 +31,7 @@ const (
 // Config is the field join in the configuration of an agent or a relay. With it, the process gets its certificate
 // from the servers, keeps it in its data folder, and renews it.
 type Config struct {
-	// TokenFile is the path of a file with the output of `pentad certs invite`. It is read at each start. The token
+	// TokenFile is the path of a file with the output of `pentad token create`. It is read at each start. The token
 	// is used if there is no valid certificate, or if the file contains another token than before.
 	TokenFile string `json:"tokenFile"`
 }
@@ -67,9 +67,9 @@ func (c *Config) Certificate(ctx context.Context, dataDir, owner string, log *sl
 		if !errors.Is(invalid, os.ErrNotExist) {
 			err = fmt.Errorf("%w (and %w)", err, invalid)
 		}
-		return identity.Files{}, process.Usagef("join.tokenFile: %w: make a token with `pentad certs invite`", err)
+		return identity.Files{}, process.Usagef("join.tokenFile: %w: make a token with `pentad token create`", err)
 	case f.isUsed(token):
-		return identity.Files{}, process.Usagef("join.tokenFile: %s was used already, and %w: make a new token with `pentad certs invite`",
+		return identity.Files{}, process.Usagef("join.tokenFile: %s was used already, and %w: make a new token with `pentad token create`",
 			c.TokenFile, invalid)
 	case token.Identity != owner:
 		return identity.Files{}, process.Usagef("join.tokenFile: %s is for %s, this process is %s", c.TokenFile, token.Identity, owner)

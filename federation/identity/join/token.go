@@ -60,7 +60,7 @@ func ParseToken(data []byte) (Token, error) {
 		}
 	}
 	if len(found) != 1 {
-		return Token{}, fmt.Errorf("it has %d tokens (PEM blocks of type %s): it must have one, as `pentad certs invite` prints it",
+		return Token{}, fmt.Errorf("it has %d tokens (PEM blocks of type %s): it must have one, as `pentad token create` prints it",
 			len(found), tokenBlock)
 	}
 	t := Token{Secret: found[0].Bytes, Identity: found[0].Headers[identityHeader], Servers: strings.Split(found[0].Headers[serversHeader], ",")}

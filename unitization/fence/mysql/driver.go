@@ -60,7 +60,7 @@ func New(config Config, site fence.Site) (*Driver, error) {
 		return nil, err
 	}
 	if site.Server == nil || len(site.Command) == 0 {
-		return nil, errors.New("the driver mysql starts its server itself: add the command, as in pentad store run --config FILE -- mariadbd")
+		return nil, errors.New("the driver mysql starts its server itself: add the command, as in pentad keeper --config FILE -- mariadbd")
 	}
 	allow, err := outbound.ParseAllowList(config.Allow)
 	if err != nil {

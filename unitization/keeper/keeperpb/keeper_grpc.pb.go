@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Keeper is the service of "pentad store run". Only the agent in the keeper's configuration may call it, except for Role.
+// Keeper is the service of "pentad keeper". Only the agent in the keeper's configuration may call it, except for Role.
 type KeeperClient interface {
 	// Carry starts the step of a task, or joins it if it runs. It answers when the step ends, or when wait_ms has passed.
 	Carry(ctx context.Context, in *CarryRequest, opts ...grpc.CallOption) (*Answer, error)
@@ -104,7 +104,7 @@ type Keeper_RoleClient = grpc.ServerStreamingClient[RoleResponse]
 // All implementations must embed UnimplementedKeeperServer
 // for forward compatibility.
 //
-// Keeper is the service of "pentad store run". Only the agent in the keeper's configuration may call it, except for Role.
+// Keeper is the service of "pentad keeper". Only the agent in the keeper's configuration may call it, except for Role.
 type KeeperServer interface {
 	// Carry starts the step of a task, or joins it if it runs. It answers when the step ends, or when wait_ms has passed.
 	Carry(context.Context, *CarryRequest) (*Answer, error)

@@ -14,7 +14,7 @@ var (
 	ErrRefused = errors.New("the keeper refuses the task")
 )
 
-// Keeper is the part of "pentad store run" that a Server calls. All methods must be safe for concurrent use.
+// Keeper is the part of "pentad keeper" that a Server calls. All methods must be safe for concurrent use.
 type Keeper interface {
 	// Carry starts the step of a Task, or joins it if it runs. It returns the member's state as soon as the step ends. If ctx ends first, it
 	// returns fence.ErrUnderWay or the context's error at once, and the step goes on. It returns fence.ErrLowerToken for an obsolete order.
