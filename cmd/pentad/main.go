@@ -55,7 +55,7 @@ report).`,
 	}
 	root.AddCommand(newVersionCommand(), hidden(newSampleCommand()), hidden(newLoadCommand()), hidden(newReferenceCommand()),
 		cli.Older(newServiceListCommand("services"), "service list"), newMemberCommand())
-	return cli.Assemble(root,
+	return cli.Assemble(root, withActions(
 		group("Try", newDevCommand(), newDrillCommand()),
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
 		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand()),
@@ -63,7 +63,7 @@ report).`,
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
 			newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
-	)
+	)...)
 }
 
 func group(title string, commands ...*cobra.Command) cli.Group {
