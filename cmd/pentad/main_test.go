@@ -100,7 +100,9 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	a.pentad("certs", "issue", "operator", "bob", "--group", "pentad:admins", "--out-dir", "bob")
 	kubeconfig := filepath.Join(a.dir, "bob", "kubeconfig")
 	a.declare(kubeconfig)
-	args := func(line string) []string { return append([]string{"--kubeconfig", kubeconfig}, strings.Fields(line)...) }
+	args := func(line string) []string {
+		return append([]string{"--kubeconfig", kubeconfig}, strings.Fields(line)...)
+	}
 	run := func(line string) string { return a.pentad(args(line)...) }
 
 	a.invite("agent", "hz-a-vm") // waits for the level that these tokens need
