@@ -7,8 +7,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"pentad.dev/pentad/process"
 )
 
 const (
@@ -18,11 +16,11 @@ const (
 	lingerFor = 10 * time.Second
 )
 
-// conn is the dialer's end of a connection to another center.
+// conn is the dialer's end of a connection that can be cut.
 type conn struct {
 	net.Conn
 	cut   *Cut
-	there process.Place
+	there peer
 
 	readBy, writeBy deadline
 	closing         sync.Once
@@ -43,7 +41,7 @@ type conn struct {
 	sent chan struct{}
 }
 
-func newConn(raw net.Conn, c *Cut, there process.Place) *conn {
+func newConn(raw net.Conn, c *Cut, there peer) *conn {
 	return &conn{
 		Conn: raw, cut: c, there: there, closed: make(chan struct{}), sent: make(chan struct{}),
 		readBy: newDeadline(), writeBy: newDeadline(),

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +30,8 @@ const (
 type Cut struct {
 	path string
 	here process.Place
+	// name is the value of EnvProcess.
+	name string
 
 	mu   sync.Mutex
 	file *File
@@ -49,6 +53,7 @@ func FromEnv(here process.Place) (*Cut, error) {
 	if err != nil {
 		return nil, process.Usagef("%s: %w", Env, err)
 	}
+	c.name = os.Getenv(EnvProcess)
 	return c, nil
 }
 
@@ -117,7 +122,7 @@ func (c *Cut) Run(ctx context.Context, log *slog.Logger) error {
 			log.Warn("the file of network cuts is wrong: its last good content stays in force", "error", err)
 			continue
 		}
-		log.Info("the network cuts have changed", "cuts", fmt.Sprint(c.Cuts()))
+		log.Info("the network cuts have changed", "cuts", fmt.Sprint(c.Cuts()), "isolated", c.isolated())
 	}
 }
 
@@ -145,25 +150,38 @@ func (c *Cut) Cuts() []Between {
 	return c.file.Cuts
 }
 
-// between reports whether a cut separates this process from a place. changed is closed when that may have changed.
-func (c *Cut) between(there process.Place) (cut bool, changed <-chan struct{}) {
+// isolated returns the names of the isolated processes.
+func (c *Cut) isolated() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.file.Isolated))
+}
+
+// peer is the other end of a connection.
+type peer struct {
+	address string
+	place   process.Place
+}
+
+// between reports whether a cut separates this process from a peer. changed is closed when that may have changed.
+func (c *Cut) between(there peer) (cut bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range c.file.Cuts {
-		if b.separates(c.here, there) {
+		if b.separates(c.here, there.place) {
 			return true, c.changed
 		}
 	}
-	return false, c.changed
+	return c.name != "" && c.file.isolates(c.name, there.address), c.changed
 }
 
-// place returns the place of an address. ok is false if the connection can't be cut, because the address is in this center or
-// unknown.
-func (c *Cut) place(address string) (there process.Place, ok bool) {
+// peer returns the peer at an address. ok is false if the connection can't be cut: the address is unknown, or it is in this center and
+// this process has no name.
+func (c *Cut) peer(address string) (there peer, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	there, ok = c.file.Places[address]
-	return there, ok && there != c.here
+	place, ok := c.file.Places[address]
+	return peer{address, place}, ok && (place != c.here || c.name != "")
 }
 
 // Dial connects over TCP if no cut prevents it. Its type fits feed.Dialer and grpc.WithContextDialer.
@@ -185,7 +203,7 @@ func (c *Cut) DialContext(ctx context.Context, network, address string) (net.Con
 	if c == nil {
 		return dialer.DialContext(ctx, network, address)
 	}
-	there, ok := c.place(address)
+	there, ok := c.peer(address)
 	if !ok {
 		return dialer.DialContext(ctx, network, address)
 	}

@@ -201,3 +201,29 @@ func TestTheEndOfTheOtherSideIsNotHeardBehindACut(t *testing.T) {
 	e.set()
 	goesOn(t, "read", reading)
 }
+
+func TestAnIsolatedProcessIsCutOffInItsOwnCenterToo(t *testing.T) {
+	t.Setenv(EnvProcess, "me")
+	e := newEstate(t)
+	isolate := func(isolated map[string][]string) {
+		e.file.Isolated = isolated
+		e.save()
+		if err := e.cut.load(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	here, there := e.connect(hzA)
+	for name, addresses := range map[string][]string{"me": nil, "neighbor": {e.address(hzA)}} {
+		isolate(map[string][]string{name: addresses})
+		goesOn(t, "a write that the buffer takes", later(say(here, "a")))
+		heard := later(hear(there, "a"))
+		hangs(t, "a read while "+name+" is isolated", heard)
+		isolate(nil)
+		goesOn(t, "the read", heard)
+	}
+	for name, addresses := range map[string][]string{"me": {e.address(hzA)}, "another": {e.address(shA)}} {
+		isolate(map[string][]string{name: addresses})
+		goesOn(t, "write", later(say(here, "b")))
+		goesOn(t, "a read while "+name+" is isolated", later(hear(there, "b")))
+	}
+}

@@ -12,7 +12,8 @@
 //     Bytes that were written before are delivered then, because fences must also work against late messages.
 //   - When the cut heals, everything goes on.
 //
-// Connections within a center, and to addresses that the file does not name, are never cut.
+// The file may also isolate single processes, which know their names from PENTAD_CUT_PROCESS. Only that cuts connections within a center.
+// Connections to addresses that the file does not name are never cut.
 //
 // Rejected alternatives: rules of the kernel's packet filter, which need special rights, and can't separate processes that share
 // one loopback; a proxy for each connection, which doubles the context switches on a machine with two cores; and writes that wait

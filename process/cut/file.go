@@ -13,6 +13,9 @@ import (
 // Env is the environment variable that names the file.
 const Env = "PENTAD_CUT"
 
+// EnvProcess is the environment variable with the name of this process in File.Isolated. Only a process with a name obeys that list.
+const EnvProcess = "PENTAD_CUT_PROCESS"
+
 // anyName matches every name.
 const anyName = "*"
 
@@ -22,6 +25,8 @@ type File struct {
 	Places map[string]process.Place `json:"places"`
 	// Cuts are the current cuts.
 	Cuts []Between `json:"cuts"`
+	// Isolated contains the processes that are cut off from all others, also in their own center: the addresses of each, by its name.
+	Isolated map[string][]string `json:"isolated,omitempty"`
 }
 
 // Between is a cut between two groups of places, in both directions: those that From selects, and the others that To selects.
@@ -52,6 +57,13 @@ func (f *File) Validate() error {
 			errs = append(errs, fmt.Errorf("cuts[%d].from: must name a region or a center, because places that from selects stay connected", i))
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(f.Isolated)) {
+		for i, address := range f.Isolated[name] {
+			if _, known := f.Places[address]; !known {
+				errs = append(errs, fmt.Errorf("isolated[%s][%d]: %q must be among places", name, i, address))
+			}
+		}
+	}
 	return errors.Join(errs...)
 }
 
@@ -65,6 +77,16 @@ func (f *File) Save(path string) error {
 		return err
 	}
 	return process.ReplaceFile(path, data, 0o644)
+}
+
+// isolates reports whether the process with this name, or the one at the address, is cut off from the other.
+func (f *File) isolates(name, address string) bool {
+	for isolated, addresses := range f.Isolated {
+		if (isolated == name) != slices.Contains(addresses, address) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s Selector) all() bool { return every(s.Region) && every(s.Center) }
