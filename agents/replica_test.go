@@ -3,7 +3,6 @@ package agents
 import (
 	"context"
 	"encoding/json"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,15 +20,8 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/loopback"
 )
-
-// freeAddress is a port of this machine that nobody uses.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err, l.Close())
-	return l.Addr().String()
-}
 
 func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 	s := newSite(t)
@@ -46,7 +38,7 @@ func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 	start := func(name string) replica {
 		config := s.config([]Server{{Name: "hz-a", Place: process.Place{Region: "hangzhou", Center: "hz-a"}, GRPC: address}})
 		config.Kubernetes = &kubernetes.Config{}
-		config.DataDir, config.Listen.Admin = s.path(name), freeAddress(t)
+		config.DataDir, config.Listen.Admin = s.path(name), loopback.Address(t)
 		config.Sources = []Source{{Name: "kubernetes", Settings: &kubernetes.Settings{}}}
 		// No server of this test sends an intent: the agent goes on with what the cluster exported before.
 		check(t, os.MkdirAll(config.DataDir, 0o700), os.WriteFile(filepath.Join(config.DataDir, "exports-kubernetes.json"), []byte("null"), 0o600))

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -131,17 +132,24 @@ func (c *child) bind() ([]*net.TCPListener, error) {
 }
 
 func listenPatiently(address string) (*net.TCPListener, error) {
-	deadline := time.Now().Add(bindFor)
-	for {
-		// Go sets SO_REUSEADDR, so old connections of the previous listener don't matter.
-		listener, err := net.Listen("tcp", address)
-		if err == nil {
-			return listener.(*net.TCPListener), nil
+	var listener net.Listener
+	err := whileBusy(func() (err error) {
+		// Go sets SO_REUSEADDR, so neither the port's reservation nor old connections of the previous listener matter.
+		listener, err = net.Listen("tcp", address)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return listener.(*net.TCPListener), nil
+}
+
+// whileBusy repeats bind while its port is in use, for at most bindFor.
+func whileBusy(bind func() error) error {
+	for deadline := time.Now().Add(bindFor); ; time.Sleep(50 * time.Millisecond) {
+		if err := bind(); !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(deadline) {
+			return err
 		}
-		if time.Now().After(deadline) {
-			return nil, err
-		}
-		time.Sleep(50 * time.Millisecond)
 	}
 }
 

@@ -21,9 +21,8 @@
 // Invariants:
 //
 //   - Only one Site at a time uses a data folder. The folder always keeps its layout version and its estate file.
-//   - A port is chosen once and stays the same after every restart. Ports are below the range from which the kernel takes source
-//     ports. Inside that range, a client that keeps dialing the port of a dead process could get this port as its source port and
-//     connect to itself, and after a restart another connection could use the port.
+//   - A port is chosen once and stays the same after every restart. The Site reserves it from Open to Close (process/port), so no
+//     other estate chooses it before its process starts, or while that is dead.
 //   - The supervisor binds a child's listeners, passes them on by file descriptor, and closes its own copies at once. Otherwise
 //     the kernel would accept connections to a killed child, and they would hang.
 //   - Children die with the supervisor, in whatever way that ends (PR_SET_PDEATHSIG). This signal depends on the thread that

@@ -4,42 +4,32 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
-	"net"
 	"os"
-	"strconv"
-	"strings"
 	"sync"
 
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/port"
 )
 
-const (
-	loopback  = "127.0.0.1"
-	firstPort = 10_000
-	lastPort  = 60_000
-	// fewestPorts is the smallest size of the range below the ephemeral ports. If that range is smaller, other ports are used as
-	// well.
-	fewestPorts = 2_000
-	pickTries   = 1_000
-)
+const loopback = "127.0.0.1"
 
-// ports stores the port of each listener in a file.
+// ports stores the port of each listener in a file, and reserves the ports that are in use until close.
 type ports struct {
-	path     string
-	from, to int
+	path string
 
 	mu     sync.Mutex
 	byName map[string]int
 	taken  map[int]string
+	pool   port.Pool
+	// reserved contains the names whose ports are in pool.
+	reserved map[string]bool
 }
 
 // openPorts reads the file. Without a file, it starts with no ports.
 func openPorts(path string) (*ports, error) {
-	p := &ports{path: path, byName: map[string]int{}, taken: map[int]string{}}
-	p.from, p.to = portRange("/proc/sys/net/ipv4/ip_local_port_range")
+	p := &ports{path: path, byName: map[string]int{}, taken: map[int]string{}, reserved: map[string]bool{}}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
@@ -68,47 +58,46 @@ func openPorts(path string) (*ports, error) {
 	return p, nil
 }
 
-// portRange returns the range below the kernel's ephemeral ports, if that is large enough. See the package comment.
-func portRange(file string) (from, to int) {
-	data, err := os.ReadFile(file)
-	if err == nil {
-		if fields := strings.Fields(string(data)); len(fields) == 2 {
-			if low, err := strconv.Atoi(fields[0]); err == nil && low >= firstPort+fewestPorts {
-				return firstPort, low
-			}
-		}
-	}
-	return firstPort, lastPort
-}
-
-// address returns the address of a listener. It chooses the port at the first call, and stores it.
+// address returns the address of a listener. The first call reserves its stored port, or else chooses one.
 func (p *ports) address(name string) (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	number, there := p.byName[name]
-	if !there {
-		var err error
-		if number, err = p.pick(); err != nil {
-			return "", fmt.Errorf("port of %s: %w", name, err)
+	if !p.reserved[name] {
+		if err := p.reserve(name); err != nil {
+			return "", err
 		}
-		p.byName[name], p.taken[number] = number, name
+		p.reserved[name] = true
 	}
-	return net.JoinHostPort(loopback, strconv.Itoa(number)), nil
+	return port.Address(p.byName[name]), nil
 }
 
-func (p *ports) pick() (int, error) {
-	for range pickTries {
-		number := p.from + rand.IntN(p.to-p.from)
-		if _, there := p.taken[number]; there {
-			continue
+func (p *ports) reserve(name string) error {
+	if number, stored := p.byName[name]; stored {
+		if err := whileBusy(func() error { return p.pool.Keep(number) }); err != nil {
+			return process.Usagef("port of %s: %w: an estate keeps its ports (%s), so stop the process that listens there, "+
+				"or use a new data directory", name, err, p.path)
 		}
-		listener, err := net.Listen("tcp", net.JoinHostPort(loopback, strconv.Itoa(number)))
-		if err != nil {
-			continue
-		}
-		return number, listener.Close()
+		return nil
 	}
-	return 0, process.Usagef("no free port on %s between %d and %d after %d tries", loopback, p.from, p.to, pickTries)
+	for {
+		number, err := p.pool.Next()
+		if err != nil {
+			return fmt.Errorf("port of %s: %w", name, err)
+		}
+		if _, stored := p.taken[number]; !stored {
+			p.byName[name], p.taken[number] = number, name
+			return nil
+		}
+	}
+}
+
+// close ends the reservations. p may be nil.
+func (p *ports) close() {
+	if p != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.pool.Close()
+	}
 }
 
 // save writes the file. Call it after the last new name.

@@ -148,6 +148,7 @@ func Open(cfg Config) (*Site, error) {
 	s := &Site{cfg: cfg, estate: estate, dir: dir, centers: map[string]*center{}}
 	if err := s.prepare(); err != nil {
 		s.bank.close()
+		s.ports.close()
 		dir.Close()
 		return nil, err
 	}
@@ -232,6 +233,7 @@ func (s *Site) Close() {
 		s.supervisor.Close()
 		s.links.close()
 		s.bank.close()
+		s.ports.close()
 		s.dir.Close()
 	})
 }

@@ -3,8 +3,10 @@ package dev_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -263,4 +265,41 @@ func TestPortsAreBelowTheEphemeralRange(t *testing.T) {
 			t.Errorf("port %d may be some client's source port (from %d on)", n, low)
 		}
 	}
+}
+
+func TestNoOtherSocketGetsAPortBeforeItsProcessStartsOrWhileItIsDead(t *testing.T) {
+	site := open(t, smallConfig(t, t.TempDir()))
+	at := netip.MustParseAddrPort(site.Relays("hz-a")[0])
+	// choose binds as another estate does when it looks for a free port.
+	choose := func() error {
+		socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer syscall.Close(socket)
+		return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())})
+	}
+	if err := choose(); !errors.Is(err, syscall.EADDRINUSE) {
+		t.Errorf("before the start: got %v, want EADDRINUSE", err)
+	}
+	if err := site.Supervisor().Start("relay-hz-a-1"); err != nil {
+		t.Fatal(err)
+	}
+	site.Supervisor().Kill("relay-hz-a-1")
+	if err := choose(); !errors.Is(err, syscall.EADDRINUSE) {
+		t.Errorf("after the kill: got %v, want EADDRINUSE", err)
+	}
+}
+
+func TestAStoredPortThatIsBusyIsRefusedBeforeAnythingStarts(t *testing.T) {
+	data := t.TempDir()
+	site := open(t, smallConfig(t, data))
+	listener, err := net.Listen("tcp", site.Relays("hz-a")[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	site.Close()
+	_, err = dev.Open(smallConfig(t, data))
+	usage(t, err, listener.Addr().String(), "relay-hz-a-2/grpc", "in use", "new data directory")
 }

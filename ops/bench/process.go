@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"pentad.dev/pentad/process/port"
 )
 
 // child is a process of a cluster. It dies with the benchmark, however that ends.
@@ -140,23 +140,18 @@ func (cs children) ended() error {
 	return errors.Join(errs...)
 }
 
-// freeAddresses are of ports that nobody listens at, below those that the kernel gives to connections: one of these
-// might be taken before its process listens.
+// freeAddresses returns addresses that stay reserved until this process ends.
 func freeAddresses(n int) ([]string, error) {
-	const first, last, tries = 20000, 32000, 1000
+	var ports port.Pool
 	var all []string
-	for range tries {
-		if len(all) == n {
-			return all, nil
-		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+rand.IntN(last-first)))
+	for range n {
+		number, err := ports.Next()
 		if err != nil {
-			continue // somebody listens there
+			return nil, err
 		}
-		defer l.Close()
-		all = append(all, l.Addr().String())
+		all = append(all, port.Address(number))
 	}
-	return nil, fmt.Errorf("no %d free ports between %d and %d", n, first, last)
+	return all, nil
 }
 
 // build makes a binary of a package; the module's folder may be another one than this.

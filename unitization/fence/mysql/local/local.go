@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/process/outbound"
+	"pentad.dev/pentad/process/port"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql"
 )
@@ -180,12 +181,12 @@ func newMember(o Options, name, server string, id int, password string) (Member,
 		},
 	}
 	if m.Listen == "" {
-		free, err := net.Listen("tcp", "127.0.0.1:0")
+		var ports port.Pool // never closed: the caller starts and restarts the server
+		number, err := ports.Next()
 		if err != nil {
 			return m, err
 		}
-		m.Listen = free.Addr().String()
-		_ = free.Close()
+		m.Listen = port.Address(number)
 	}
 	if m.Address == "" {
 		m.Address = m.Listen

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"syscall"
 
+	"pentad.dev/pentad/process/port"
 	"pentad.dev/pentad/unitization/fence/postgres"
 )
 
@@ -156,12 +157,13 @@ func (t *Template) Create(o Options) (*Group, error) {
 		return nil, err
 	}
 	addresses := slices.Clone(o.Addresses)
+	var ports port.Pool // never closed: the caller starts and restarts the servers
 	for len(addresses) < len(o.Members) {
-		address, err := freeAddress(addresses)
+		number, err := ports.Next()
 		if err != nil {
 			return nil, err
 		}
-		addresses = append(addresses, address)
+		addresses = append(addresses, port.Address(number))
 	}
 	group := &Group{Owner: t.owner, AppPassword: t.appPassword, AdminPassword: t.rootPassword}
 	for i, name := range o.Members {

@@ -3,8 +3,6 @@ package local
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -72,20 +70,4 @@ func BecomeOwner() error {
 		return err
 	}
 	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(owner.GID), syscall.Setuid(owner.UID), os.Chdir("/"))
-}
-
-// freeAddress returns a loopback address that is free now, and not in taken. Its port is below the range that the kernel gives to clients,
-// so no client gets it while the server restarts.
-func freeAddress(taken []string) (string, error) {
-	const first, count = 20000, 12000
-	for range 200 {
-		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(first+rand.IntN(count)))
-		if slices.Contains(taken, address) {
-			continue
-		}
-		if listener, err := net.Listen("tcp", address); err == nil {
-			return address, listener.Close()
-		}
-	}
-	return "", fmt.Errorf("found no free port from %d to %d on 127.0.0.1", first, first+count-1)
 }
