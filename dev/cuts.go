@@ -12,10 +12,13 @@ import (
 func (s *Site) CutFile() string { return s.path("cut.json") }
 
 // Cut cuts connections of the estate's network. It replaces all previous cuts. It takes effect a moment after it returns.
-func (s *Site) Cut(cuts ...cut.Between) error {
+func (s *Site) Cut(cuts ...cut.Between) error { return s.setCuts(cuts, nil) }
+
+// setCuts is Cut that also isolates single processes. That needs Config.isolation.
+func (s *Site) setCuts(cuts []cut.Between, isolated []string) error {
 	s.cutting.Lock()
 	defer s.cutting.Unlock()
-	s.cuts = slices.Clone(cuts)
+	s.cuts, s.isolated = slices.Clone(cuts), isolated
 	return s.saveCuts()
 }
 
@@ -31,14 +34,19 @@ func (s *Site) locate() error {
 
 // saveCuts writes the file, with every address of the estate.
 func (s *Site) saveCuts() error {
-	file := &cut.File{Places: map[string]process.Place{}, Cuts: s.cuts}
+	file := &cut.File{Places: map[string]process.Place{}, Cuts: s.cuts, Isolated: map[string][]string{}}
 	for _, name := range s.supervisor.Names() {
 		status, ok := s.supervisor.Status(name)
 		if !ok {
 			continue
 		}
+		var addresses []string
 		for _, l := range status.Spec.Listeners {
 			file.Places[l.Address] = status.Spec.Place
+			addresses = append(addresses, l.Address)
+		}
+		if slices.Contains(s.isolated, name) {
+			file.Isolated[name] = addresses
 		}
 	}
 	if s.shop != nil {

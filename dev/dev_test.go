@@ -64,13 +64,8 @@ func TestRunPrintsAddressesReportsEndsAndStops(t *testing.T) {
 			t.Errorf("%q is not in the output", want)
 		}
 	}
-	_, rest, _ := strings.Cut(out.String(), "kill -9 ")
-	pid := 0
-	for _, r := range strings.Fields(rest)[0] {
-		pid = 10*pid + int(r-'0')
-	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatalf("the process in the output: %v", err)
+	if err := syscall.Kill(processOf(t, cfg.Data, "server-sh-a").PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
 	}
 	out.waitFor(t, "server-sh-a ended (signal: killed)")
 	cancel()

@@ -18,6 +18,9 @@
 // Cut and Heal cut and restore the network between places. Every process follows one file in the data folder (process/cut), which
 // contains the place of each address.
 //
+// `pentad dev` also serves a Unix socket in the data directory, for its own user only. Do and Processes are its clients: they kill, start,
+// cut and heal regions, centers and processes, and list their states.
+//
 // Invariants:
 //
 //   - Only one Site at a time uses a data folder. The folder always keeps its layout version and its estate file.

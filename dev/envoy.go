@@ -14,9 +14,15 @@ import (
 // egressListener is the name under which the port of an Envoy for applications is stored.
 const egressListener = "egress"
 
-// FindEnvoy returns the executable in the environment variable PENTAD_ENVOY, or else the installed one. It returns "" if there is none.
+// NoEnvoy can be given instead of Envoy's executable. Then no Envoy runs, even if one is installed.
+const NoEnvoy = "none"
+
+// FindEnvoy returns the executable in the environment variable PENTAD_ENVOY, or else the installed one. It returns "" if there is none,
+// or if the variable is NoEnvoy.
 func FindEnvoy() string {
-	if file := os.Getenv("PENTAD_ENVOY"); file != "" {
+	if file := os.Getenv("PENTAD_ENVOY"); file == NoEnvoy {
+		return ""
+	} else if file != "" {
 		return file
 	}
 	file, _ := exec.LookPath("envoy") // an error means that it isn't installed
@@ -40,7 +46,8 @@ func (s *Site) layEnvoy(place Place) error {
 	if err != nil {
 		return err
 	}
-	if err := s.addEnvoy(Spec{Name: name, Role: RoleEnvoy, Place: place.Place, Binary: s.cfg.Envoy}, text, secrets); err != nil {
+	spec := Spec{Name: name, Role: RoleEnvoy, Place: place.Place, Binary: s.cfg.Envoy, envoyAdmin: at[adminListener]}
+	if err := s.addEnvoy(spec, text, secrets); err != nil {
 		return err
 	}
 	s.egress, s.egressClient = at[egressListener], EnvoyClientName(place.Center)

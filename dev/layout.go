@@ -84,6 +84,9 @@ func (s *Site) add(spec Spec, config process.Validator) error {
 	}
 	spec.Args = []string{string(cmp.Or(spec.command, spec.Role)), "--config", path}
 	spec.Env = append(spec.Env, cut.Env+"="+s.CutFile())
+	if s.cfg.isolation {
+		spec.Env = append(spec.Env, cut.EnvProcess+"="+spec.Name)
+	}
 	return s.supervisor.Add(spec)
 }
 

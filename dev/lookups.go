@@ -50,7 +50,7 @@ func (s *Site) lookupDirections() string {
 	if s.lookups.Listen.Socket == "" {
 		return text + "  HTTP        is off, because the path of the data folder is too long for a Unix socket\n"
 	}
-	return text + fmt.Sprintf("  HTTP        curl --unix-socket %s http://agent/v1/services/%s\n", s.lookups.Listen.Socket, service)
+	return text + fmt.Sprintf("  HTTP        curl --unix-socket %s http://agent/v1/services/%s\n", shellWord(s.lookups.Listen.Socket), service)
 }
 
 // plainService returns the name of a service that is not bound to units.

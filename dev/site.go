@@ -68,6 +68,8 @@ type Config struct {
 	LocalRegistries bool
 	// SkipDeclare skips the declaration of centers and clusters, for processes without an API.
 	SkipDeclare bool
+	// isolation lets single processes be cut off. Then connections within a center also check the cuts, which drills don't need.
+	isolation bool
 }
 
 // Traffic is the load that the sample's clients generate.
@@ -100,6 +102,7 @@ type Site struct {
 	webhooks map[string]map[string]string
 	cutting  sync.Mutex
 	cuts     []cut.Between
+	isolated []string
 	closing  sync.Once
 	// egress is the address at which programs reach all services through Envoy, and egressClient the client that does so. They are
 	// empty if there is no Envoy.

@@ -2,6 +2,7 @@ package dev_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -16,7 +17,8 @@ import (
 )
 
 // The test binary can take the place of pentad. Started with a role as its first argument, it takes over its listeners, serves its
-// admin page, and does what the file named by STANDIN_<role> says.
+// admin page, and does what the file named by STANDIN_<role> says. It is not ready while its configuration file has a neighbor
+// with the suffix .unready.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[2] == "--config" {
 		if err := standIn(os.Args[1]); err != nil {
@@ -56,7 +58,12 @@ func standIn(role string) error {
 	fmt.Printf("%s runs with %d listeners\n", role, len(listeners))
 	err = process.Admin{
 		Listener: listeners["admin"], Metrics: process.NewMetrics(), Log: slog.Default(),
-		Ready:  func() error { return nil },
+		Ready: func() error {
+			if reason, err := os.ReadFile(os.Args[3] + ".unready"); err == nil {
+				return errors.New(string(reason))
+			}
+			return nil
+		},
 		Status: func() any { return map[string]any{"role": role, "listeners": len(listeners), "pid": os.Getpid()} },
 	}.Run(ctx)
 	if note := os.Getenv("STANDIN_NOTES"); note != "" {

@@ -106,10 +106,7 @@ func (s *Site) WaitReady(ctx context.Context, within time.Duration, names ...str
 
 func (s *Site) waitReady(ctx context.Context, within time.Duration, name string) error {
 	gone := s.supervisor.gone(name)
-	page := "http://" + s.Admin(name) + "/readyz"
-	if status, _ := s.supervisor.Status(name); status.Spec.envoyAdmin != "" {
-		page = "http://" + status.Spec.envoyAdmin + "/ready"
-	}
+	page := s.readiness(name)
 	ticker := time.NewTicker(readyPoll)
 	defer ticker.Stop()
 	for {
@@ -129,6 +126,14 @@ func (s *Site) waitReady(ctx context.Context, within time.Duration, name string)
 		case <-ticker.C:
 		}
 	}
+}
+
+// readiness returns the URL that shows whether a process is ready.
+func (s *Site) readiness(name string) string {
+	if status, _ := s.supervisor.Status(name); status.Spec.envoyAdmin != "" {
+		return "http://" + status.Spec.envoyAdmin + "/ready"
+	}
+	return "http://" + s.Admin(name) + "/readyz"
 }
 
 // probe reads from a page whether its process is ready. If it isn't, the error contains the reason.

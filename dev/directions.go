@@ -1,0 +1,81 @@
+package dev
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// directions prints where everything is and what to try.
+func (s *Site) directions() {
+	out := s.cfg.Out
+	fmt.Fprintf(out, "\nThe estate is running.\n\n  kubeconfig  %s\n", s.Kubeconfig())
+	fmt.Fprintf(out, "  logs        %s\n  registries  %s\n", s.path("logs"), s.path("registry"))
+	fmt.Fprint(out, s.lookupDirections())
+	if s.egress != "" {
+		fmt.Fprintf(out, "  Envoy       http://%s is an HTTP proxy to every service; http://%s/status counts its client's calls\n",
+			s.egress, s.Admin(s.egressClient))
+	}
+	fmt.Fprintln(out)
+	fmt.Fprintf(out, "  %-10s %-8s %-24s %-22s %s\n", "region", "context", "API", "server's admin page", "relays (xDS)")
+	for i, place := range s.estate.Places() {
+		fmt.Fprintf(out, "  %-10s %-8s %-24s %-22s", place.Region, place.Center, "https://"+s.apis[i].API,
+			"http://"+s.Admin(ServerName(place.Center)))
+		for _, relay := range s.centers[place.Center].relays {
+			fmt.Fprintf(out, " %s", relay)
+		}
+		fmt.Fprintln(out)
+	}
+	first, last := s.estate.Places()[0], s.estate.Places()[len(s.apis)-1]
+	fmt.Fprintf(out, `
+Try, in another terminal:
+
+  export KUBECONFIG=%s
+  kubectl get pentad                 # everything that is declared
+  kubectl --context %s get centers   # any server answers
+  %s status --data %s
+  $EDITOR %s   # set an instance to "state: Draining"
+%s
+Practise failures of a process, a center or a region:
+
+  %s
+  %s   # lists what is dead or cut off
+  %s
+  %s
+  %s
+
+Ctrl-C stops everything; the same command continues later.
+`, shellWord(s.Kubeconfig()), last.Center, shellWord(s.cfg.Binary), shellWord(s.cfg.Data), shellWord(s.path("registry", first.Center+".yaml")),
+		s.unitDirections(), s.devCommand("kill "+ServerName(last.Center)), s.devCommand("status"), s.devCommand("start "+ServerName(last.Center)),
+		s.devCommand("cut "+last.Region), s.devCommand("heal "+last.Region))
+}
+
+// unitDirections returns instructions for moving units, if there are any. The object is strict JSON, because kubectl 1.32 reads no YAML
+// that begins with a brace. A here-document would not end, because its last line is indented here.
+func (s *Site) unitDirections() string {
+	if len(s.estate.Unitizations) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(`
+  kubectl get unitizations,stores    # which unit owns which shards
+  echo '{"apiVersion": "pentad.dev/v1alpha1", "kind": "Switchover", "metadata": {"name": "leave"},
+    "spec": {"mode": "Planned", "evacuate": {"region": %[1]q}}}' | kubectl create -f -
+  %[2]s switchover approve leave        # shows the plan and asks for approval
+  %[2]s switchover explain leave
+`, s.estate.Places()[0].Region, shellWord(s.cfg.Binary))
+}
+
+// devCommand returns the command line of a subcommand of `pentad dev` for this estate.
+func (s *Site) devCommand(words string) string {
+	return fmt.Sprintf("%s dev %s --data %s", shellWord(s.cfg.Binary), words, shellWord(s.cfg.Data))
+}
+
+var plainWord = regexp.MustCompile(`^[\w./-]+$`)
+
+// shellWord quotes a path if a shell would change it.
+func shellWord(path string) string {
+	if plainWord.MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
