@@ -1,0 +1,12 @@
+// Package tutorials runs the commands of every page in docs/tutorials, and those that `pentad dev` prints, against a real estate. It needs
+// the build tag e2e, kubectl, and Pentad's executable in PENTAD_BINARY. A new tutorial needs no code here.
+//
+// The test reads the blocks of the language console:
+//
+//   - A line that begins with "$ " is a command for bash. It runs in a directory that has docs and .bin/pentad, as a clone has. It must
+//     succeed, unless the page shows its error as a line that begins with "pentad: ". Its input is "yes".
+//     An export holds for the later commands.
+//   - The lines below a command must be lines of its output, in this order. The number of spaces doesn't matter, and "..." matches any text.
+//   - A command that only reads (get, list, show, explain, status) is repeated until its output matches, as a reader would repeat it.
+//   - `make dev` runs what the Makefile runs after the build, until the page ends.
+package tutorials

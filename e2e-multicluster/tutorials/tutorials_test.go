@@ -1,0 +1,168 @@
+//go:build linux && e2e
+
+package tutorials
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process/suite"
+)
+
+const (
+	docs = "../../docs"
+	// patience limits each step. It is long because the machine may be busy.
+	patience = 4 * time.Minute
+)
+
+// reading matches the commands that change nothing.
+var reading = regexp.MustCompile(`^(kubectl|pentad)( \S+){0,2} (get|list|show|explain|status)( |$)`)
+
+// fails reports whether the page shows an error of the command.
+func (s step) fails() bool {
+	return slices.ContainsFunc(s.want, func(line string) bool { return strings.HasPrefix(line, "pentad: ") })
+}
+
+func TestTutorials(t *testing.T) {
+	pages, err := filepath.Glob(filepath.Join(docs, "tutorials", "*.md"))
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found no tutorial (error: %v)", err)
+	}
+	for _, page := range pages {
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			text, err := os.ReadFile(page)
+			if err != nil {
+				t.Fatal(err)
+			}
+			steps, err := parse(string(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			term := newTerminal(t, t.TempDir())
+			for _, s := range steps {
+				term.run(s)
+			}
+		})
+	}
+}
+
+func TestTheCommandsThatPentadPrintsWorkWhenPasted(t *testing.T) {
+	term := newTerminal(t, filepath.Join(t.TempDir(), "Ann's clone"))
+	_, advice, _ := strings.Cut(term.startDev(step{want: []string{"Ctrl-C stops everything..."}}), "Try, in another terminal:")
+	term.exports = "export EDITOR=cat\n"
+	// A command is indented by two spaces, and its further lines by four.
+	for _, command := range regexp.MustCompile(`(?m)^  \S.*(\n    .*)*`).FindAllString(advice, -1) {
+		term.run(step{command: strings.TrimSpace(command)})
+	}
+	term.run(step{command: "kubectl get switchovers", want: []string{"leave ... Done ..."}})
+	term.run(step{command: v1alpha1.DeclareClusterCommand("new", "hz-a"), want: []string{"cluster.pentad.dev/new created"}})
+}
+
+// terminal runs commands in a directory that looks like a clone after its build.
+type terminal struct {
+	t       *testing.T
+	dir     string
+	exports string
+}
+
+func newTerminal(t *testing.T, dir string) *terminal {
+	binary := os.Getenv("PENTAD_BINARY")
+	if binary == "" {
+		suite.Need(t, errors.New("PENTAD_BINARY is not set: run make build, and set it to the absolute path of .bin/pentad"))
+	}
+	if _, err := exec.LookPath("kubectl"); err != nil {
+		suite.Need(t, err)
+	}
+	pages, err := filepath.Abs(docs)
+	if err := errors.Join(err, os.MkdirAll(filepath.Join(dir, ".bin"), 0o755),
+		os.Symlink(binary, filepath.Join(dir, ".bin", "pentad")), os.Symlink(pages, filepath.Join(dir, "docs"))); err != nil {
+		t.Fatal(err)
+	}
+	return &terminal{t: t, dir: dir}
+}
+
+func (term *terminal) run(s step) {
+	term.t.Helper()
+	switch {
+	case s.command == "make dev":
+		term.startDev(s)
+	case strings.HasPrefix(s.command, "export "):
+		term.exports += s.command + "\n"
+	default:
+		term.until(s, reading.MatchString(s.command), func(ctx context.Context) ([]byte, error) {
+			cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", term.exports+s.command)
+			cmd.Dir, cmd.Stdin, cmd.WaitDelay = term.dir, strings.NewReader("yes\n"), time.Second
+			// The user's own kubeconfig stays out of reach, also if a page forgets its export.
+			cmd.Env = append(cmd.Environ(), "KUBECONFIG="+os.DevNull, "KUBECACHEDIR="+filepath.Join(term.dir, "cache"))
+			output, err := cmd.CombinedOutput()
+			if s.fails() {
+				return output, nil // pentad prints the promised line only when it fails
+			}
+			return output, err
+		})
+	}
+}
+
+// until returns the output of a step. With repeat, it tries again until the step succeeds.
+func (term *terminal) until(s step, repeat bool, try func(context.Context) ([]byte, error)) string {
+	term.t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(term.t.Context(), patience)
+		output, err := try(ctx)
+		cancel()
+		if err = errors.Join(err, s.check(string(output))); err == nil {
+			term.t.Logf("$ %s\n%s", s.command, output)
+			return string(output)
+		}
+		if !repeat || errors.Is(err, errEnded) || time.Now().After(end) {
+			term.t.Fatalf("$ %s\n%s\n%v", s.command, output, err)
+		}
+	}
+}
+
+var errEnded = errors.New("pentad dev has ended")
+
+// startDev runs an estate until the test ends. It returns the output when that has the lines of the step.
+func (term *terminal) startDev(s step) string {
+	t := term.t
+	t.Helper()
+	out, err := os.Create(filepath.Join(term.dir, "dev.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	cmd := exec.Command(".bin/pentad", "dev", "--data", "data")
+	cmd.Dir, cmd.Stdout, cmd.Stderr = term.dir, out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	var exit error
+	go func() { exit = cmd.Wait(); close(ended) }()
+	t.Cleanup(func() {
+		_ = cmd.Process.Signal(os.Interrupt) // an error means that it has ended
+		if <-ended; exit != nil {
+			t.Errorf("pentad dev: %v", exit)
+		}
+	})
+	return term.until(s, true, func(context.Context) ([]byte, error) {
+		select {
+		case <-ended:
+			output, _ := os.ReadFile(out.Name())
+			return output, errEnded
+		default:
+			return os.ReadFile(out.Name())
+		}
+	})
+}
