@@ -55,6 +55,7 @@ the drill, and still writes a report of what happened until then.`,
 	flags.BoolVar(&config.Keep, "keep", false, "also keep the data folders of the processes")
 	flags.BoolVar(&config.Plain, "plain", false, "print lines instead of a table that is redrawn")
 	flags.BoolVar(&config.Strict, "strict", false, "the verdict is also no if a step takes longer than its limit")
+	flags.BoolVar(&config.Untimed, "untimed", false, "for a busy machine: report the promises that rest on a time limit, but leave them out of the verdict")
 	flags.StringVar(&config.Story, "story", "", "the story of the drill: "+strings.Join(drill.Stories(), ", ")+" (default: the first)")
 	flags.BoolVar(&config.Short, "short", false, "run the short form of the story postgres or mariadb")
 	flags.StringVar(&config.Plant, "plant", "", "plant a fault, to check that the verdict finds it: "+strings.Join(drill.Plants(), ", "))

@@ -38,7 +38,9 @@ type Config struct {
 	Plain bool
 	// Strict makes the drill fail if a bound for speed is missed, as it does for a broken promise.
 	Strict bool
-	Log    *slog.Logger
+	// Untimed leaves all time limits out of the verdict, for a busy machine. Only the story of units supports it.
+	Untimed bool
+	Log     *slog.Logger
 	// Bounds are the bounds for promises and speed. The zero value means oracle.DefaultBounds.
 	Bounds oracle.Bounds
 	// Story is one of Stories. If it is empty, the first is used.
@@ -87,6 +89,12 @@ const fewestCenters = 3
 func (c Config) validate() error {
 	if c.Data == "" {
 		return process.Usagef("data folder: must not be empty")
+	}
+	if c.Untimed && c.Strict {
+		return process.Usagef("untimed: it ignores the time limits that --strict judges: give only one of them")
+	}
+	if c.Untimed && c.Story != StoryUnits {
+		return process.Usagef("untimed: the story %s doesn't support it: leave it out, or use --story %s", c.Story, StoryUnits)
 	}
 	if c.Plant != "" && !slices.Contains(Plants(), c.Plant) {
 		return process.Usagef("plant: %q must be one of %s", c.Plant, strings.Join(Plants(), ", "))

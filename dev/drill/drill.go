@@ -68,6 +68,7 @@ func New(cfg Config) (*Drill, error) {
 	if cfg.Bounds == (oracle.Bounds{}) {
 		cfg.Bounds = oracle.DefaultBounds()
 	}
+	cfg.Bounds.Untimed = cfg.Untimed
 	shop, leftOut, err := cfg.shop()
 	if err != nil {
 		return nil, err

@@ -179,19 +179,26 @@ func (rec *recorder) note(text string) {
 // expect records whether an expectation of the current step is met. If it is not met, and a process ended unexpectedly in this
 // step, the report shows it, but it does not count. The promises always count.
 func (rec *recorder) expect(what string, met bool, detail string) {
+	rec.judge(oracle.Expectation{What: what, Met: met, Detail: detail})
+}
+
+// expectInTime is like expect, for an expectation that a slow machine can miss.
+func (rec *recorder) expectInTime(what string, met bool, detail string) {
+	rec.judge(oracle.Expectation{What: what, Met: met, Detail: detail, Timed: true})
+}
+
+func (rec *recorder) judge(e oracle.Expectation) {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
-	if n := len(rec.spans); !met && n > 0 && rec.unexpected > rec.unexpectedBefore {
+	if n := len(rec.spans); !e.Met && n > 0 && rec.unexpected > rec.unexpectedBefore {
 		rec.spans[n-1].Notes = append(
 			rec.spans[n-1].Notes,
-			fmt.Sprintf("not judged, because %s ended unexpectedly: %s: %s", rec.lastUnexpected, what, detail),
+			fmt.Sprintf("not judged, because %s ended unexpectedly: %s: %s", rec.lastUnexpected, e.What, e.Detail),
 		)
 		return
 	}
-	rec.history.Expectations = append(
-		rec.history.Expectations,
-		oracle.Expectation{Step: rec.currentStep, What: what, Met: met, Detail: detail},
-	)
+	e.Step = rec.currentStep
+	rec.history.Expectations = append(rec.history.Expectations, e)
 }
 
 // requested records requests that have ended.

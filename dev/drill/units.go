@@ -169,7 +169,7 @@ func (d *Drill) killQuietLeader(ctx context.Context) error {
 			refused++
 		}
 	}
-	d.recorder.expect("no write fails while there is no leader", refused == 0,
+	d.recorder.expectInTime("no write fails while there is no leader", refused == 0,
 		fmt.Sprintf("%d of %d failed; %d refusals before retries", refused, all, raw))
 	return nil
 }
@@ -227,7 +227,7 @@ func (d *Drill) cutRegion(ctx context.Context) error {
 			late++
 		}
 	}
-	d.recorder.expect("the cut side stops writing by itself", late == 0,
+	d.recorder.expectInTime("the cut side stops writing by itself", late == 0,
 		fmt.Sprintf("%d writes acknowledged there after the cut, %d of them after its permits", inside, late))
 	return nil
 }

@@ -35,6 +35,9 @@ type Bounds struct {
 	Relief   time.Duration `json:"relief"`
 	// Overhead limits how much longer than the databases' own work a planned switchover may leave a store without writes.
 	Overhead time.Duration `json:"overhead"`
+	// Untimed is for a busy machine. The promises that rest on a time limit then count as bounds of speed, and so do the expectations
+	// that are Timed.
+	Untimed bool `json:"untimed,omitempty"`
 }
 
 // DefaultBounds returns the project's promises.
@@ -185,4 +188,6 @@ type Expectation struct {
 	What   string `json:"what"`
 	Met    bool   `json:"met"`
 	Detail string `json:"detail,omitempty"`
+	// Timed says that a slow machine can miss the expectation.
+	Timed bool `json:"timed,omitempty"`
 }

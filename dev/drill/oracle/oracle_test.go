@@ -52,6 +52,30 @@ func TestEachPlantedViolationIsFoundByItsRuleAlone(t *testing.T) {
 	}
 }
 
+func TestAnUntimedVerdictReportsTimeLimitsAndJudgesTheRest(t *testing.T) {
+	bounds := oracle.DefaultBounds()
+	bounds.Untimed = true
+	timed := []string{oracle.RuleRemoved, oracle.RuleStarved, oracle.RuleErrors, oracle.RuleSpread, oracle.RuleWrite, oracle.RuleRegion}
+	for _, p := range plants {
+		if p.rule == oracle.RuleSeen { // one of them is a slow client
+			continue
+		}
+		h := clean()
+		p.plant(&h)
+		if v, want := oracle.Judge(h, bounds), slices.Contains(timed, p.rule); v.Pass != want || v.Fast == want {
+			t.Errorf("%s: got pass %v and fast %v, want pass %v", p.name, v.Pass, v.Fast, want)
+		}
+	}
+	h := clean()
+	h.Expectations = append(h.Expectations, oracle.Expectation{What: "no write fails", Timed: true})
+	if v := oracle.Judge(h, bounds); !v.Pass || v.Fast {
+		t.Errorf("a missed timed expectation: got pass %v and fast %v, want only pass", v.Pass, v.Fast)
+	}
+	if oracle.Judge(h, oracle.DefaultBounds()).Pass {
+		t.Error("the usual verdict ignores a missed timed expectation")
+	}
+}
+
 func TestEveryRuleHasAPlantedViolation(t *testing.T) {
 	for _, rule := range oracle.Rules() {
 		found := false

@@ -30,6 +30,9 @@ const (
 	RuleDisaster      = "disaster approved to writes taken again"
 	RuleSteps         = "every step did what it is for"
 	RuleSeen          = "enough was seen to judge"
+
+	// RuleInTime appears only in an untimed verdict.
+	RuleInTime = "every step did so in time"
 )
 
 // Rules returns the rules in the order of the report, without the rules for a sale and a bank. The rules from RulePlanned on are about speed.
@@ -86,9 +89,17 @@ func Judge(h History, b Bounds) Verdict {
 		promises, speeds = judgeSale(h, b)
 	case h.Bank != nil:
 		promises, speeds = judgeBank(h, b)
+	case b.Untimed:
+		timed, untimed := h, h
+		timed.Expectations = slices.DeleteFunc(slices.Clone(h.Expectations), func(e Expectation) bool { return !e.Timed })
+		untimed.Expectations = slices.DeleteFunc(slices.Clone(h.Expectations), func(e Expectation) bool { return e.Timed })
+		inTime := steps(timed)
+		inTime.Rule = RuleInTime
+		promises = []Finding{lost(h), unequal(h), reach(h), steps(untimed), seen(h, 0)}
+		speeds = append(discoverySpeeds(h, b), x.removed(b), x.starved(b), errorRatio(v.Accounts, b), inTime)
 	default:
-		promises = []Finding{x.removed(b), x.starved(b), lost(h), unequal(h), errorRatio(v.Accounts, b), reach(h), steps(h), seen(h)}
-		speeds = []Finding{spread(h, b), write(h, RuleWrite, false, b.Write), write(h, RuleRegion, true, b.Region)}
+		promises = []Finding{x.removed(b), x.starved(b), lost(h), unequal(h), errorRatio(v.Accounts, b), reach(h), steps(h), seen(h, leastLoad)}
+		speeds = discoverySpeeds(h, b)
 	}
 	if u := h.Units; u != nil {
 		v.Outages = outages(*u)
@@ -114,6 +125,10 @@ func Judge(h History, b Bounds) Verdict {
 		v.Findings = append(v.Findings, f)
 	}
 	return v
+}
+
+func discoverySpeeds(h History, b Bounds) []Finding {
+	return []Finding{spread(h, b), write(h, RuleWrite, false, b.Write), write(h, RuleRegion, true, b.Region)}
 }
 
 func errorRatio(a Accounts, b Bounds) Finding {
@@ -171,8 +186,8 @@ func steps(h History) Finding {
 // leastLoad is the share of its requests that a client must have been able to make.
 const leastLoad = 0.7
 
-// seen reports a violation for each kind of event that is missing.
-func seen(h History) Finding {
+// seen reports a violation for each kind of event that is missing, and for each client that made less than a share of its requests.
+func seen(h History, share float64) Finding {
 	f := Finding{Rule: RuleSeen, Bound: "some of each kind of event"}
 	acknowledged := 0
 	for _, w := range h.Writes {
@@ -202,7 +217,7 @@ func seen(h History) Finding {
 		due[c.Center] += c.To.Sub(c.From).Seconds() * c.Rate * float64(len(c.Services))
 	}
 	for _, center := range slices.Sorted(maps.Keys(due)) {
-		if n := made[center]; float64(n) < due[center]*leastLoad {
+		if n := made[center]; float64(n) < due[center]*share {
 			f.violation("the client in %s made %d requests of %.0f: the machine was too busy to judge", center, n, due[center])
 		}
 	}

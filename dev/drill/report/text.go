@@ -23,6 +23,8 @@ func (r Report) Headline() string {
 	switch {
 	case r.Interrupted != "":
 		return "INTERRUPTED: " + r.Interrupted
+	case r.Pass && r.Bounds.Untimed && !r.Verdict.Fast:
+		return fmt.Sprintf("PASS, untimed: every promise without a time limit was kept, but %d of %d time limits were missed", r.broken(true), r.rules(true))
 	case r.Pass && r.Verdict.Fast:
 		return "PASS: every promise was kept"
 	case r.Pass:
