@@ -92,9 +92,26 @@ func (a *api) seedOne(ctx context.Context, server int, object *v1alpha1.Center) 
 	}
 }
 
+// reread reads a client's object at the start of a turn. It may have a new revision: servers rewrite all objects when the estate's level
+// rises, and a write that failed in an earlier turn may have taken effect.
+func (a *api) reread(ctx context.Context, server, client int) error {
+	object, err := a.centers(server, client).Get(ctx, a.objects[client].Name, metav1.GetOptions{})
+	if err == nil {
+		a.objects[client] = object
+	}
+	return err
+}
+
 // updates writes each client's object through the API of one server.
 func (a *api) updates(server int) operation {
+	var read [mostClients]bool // each client uses only its own
 	return func(ctx context.Context, client, i int) error {
+		if !read[client] {
+			if err := a.reread(ctx, server, client); err != nil {
+				return err
+			}
+			read[client] = true
+		}
 		object := a.objects[client]
 		object.Annotations["bench"] = pad(client, i, len(object.Annotations["bench"]))
 		made, err := a.centers(server, client).Update(ctx, object, metav1.UpdateOptions{})

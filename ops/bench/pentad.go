@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -149,8 +148,11 @@ func (s *pentad) draft(client int) (*draft, error) {
 func (s *pentad) proposals() operation {
 	var drafts [mostClients]*draft // each its client's own
 	return func(ctx context.Context, client, i int) (err error) {
-		object, d := s.objects[client], drafts[client]
+		d := drafts[client]
 		if d == nil {
+			if err := s.reread(ctx, s.leader, client); err != nil {
+				return err
+			}
 			if d, err = s.draft(client); err != nil {
 				return err
 			}
@@ -161,7 +163,7 @@ func (s *pentad) proposals() operation {
 		command, err := intent.Encode(&intentpb.Command{
 			Id: id[:], ProposedAtUnixMs: time.Now().UnixMilli(),
 			Operation: &intentpb.Command_Update{Update: &intentpb.Update{
-				Kind: v1alpha1.KindCenter, Name: object.Name, Value: d.value, ExpectRevision: d.revision,
+				Kind: v1alpha1.KindCenter, Name: s.objects[client].Name, Value: d.value, ExpectRevision: d.revision,
 			}},
 		})
 		if err != nil {
@@ -179,7 +181,6 @@ func (s *pentad) proposals() operation {
 			return fmt.Errorf("%w: %+v", errRefused, result)
 		}
 		d.revision = result.Revision
-		object.ResourceVersion = strconv.FormatUint(result.Revision, 10)
 		return nil
 	}
 }
