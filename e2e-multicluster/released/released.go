@@ -2,81 +2,62 @@
 package released
 
 import (
-	"cmp"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/process/suite"
 )
 
-const (
-	// variable names the commit that counts as released, and defaultCommit is its default.
-	variable      = "PENTAD_RELEASED"
-	defaultCommit = "833ddb90bd217e5d7d19184c982ec00dbc74ea20"
-)
-
-// Binary returns the path of the released executable. It is built from the repository's own history, unless an earlier run did. Where
-// git or the commit is missing, the test is skipped with the reason; in CI it fails.
+// Binary returns the path of the released executable. The first call builds it from the repository's own history. PENTAD_RELEASED names
+// another commit. Where git or the commit is missing, the test is skipped with the reason; in CI it fails.
 func Binary(t testing.TB) string {
 	t.Helper()
-	commit := cmp.Or(os.Getenv(variable), defaultCommit)
-	suite.Need(t, suite.Command("git", "git"))
-	id, err := exec.Command("git", "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
+	source(t)
+	binary, err := script("binary")
 	if err != nil {
-		suite.Need(t, fmt.Errorf("commit %s is not in this clone: run git fetch --unshallow, or name another commit in %s", commit, variable))
+		t.Fatalf("build the released commit: %v", err)
 	}
-	commit = strings.TrimSpace(string(id))
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		cache = os.TempDir()
-	}
-	binary := filepath.Join(cache, "pentad", "builds", commit, "pentad")
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	fmt.Fprintf(os.Stderr, "building the released commit %.12s: some minutes the first time, then %s is used again\n", commit, binary)
-	begun := time.Now()
-	if err := buildCommit(commit, binary); err != nil {
-		t.Fatalf("build the released commit %s: %v", commit, err)
-	}
-	fmt.Fprintf(os.Stderr, "built it in %s\n", time.Since(begun).Round(time.Second))
 	return binary
 }
 
-// buildCommit has the executable in place when it is whole: another run may build it at the same time.
-func buildCommit(commit, binary string) error {
-	if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
-		return err
+// Level returns the highest level that the released build knows.
+func Level(t testing.TB) uint32 {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(source(t), "federation", "level", "level.go"))
+	if os.IsNotExist(err) {
+		return level.Unstated
 	}
-	dir, err := os.MkdirTemp(filepath.Dir(binary), "build-")
-	if err != nil {
-		return err
+	found := regexp.MustCompile(`Known uint32 = (\d+)`).FindSubmatch(text)
+	if found == nil {
+		t.Fatalf("found no constant Known in the released level.go (%v)", err)
 	}
-	defer os.RemoveAll(dir)
+	known, _ := strconv.ParseUint(string(found[1]), 10, 32)
+	return uint32(known)
+}
+
+// source returns the directory with the released source.
+func source(t testing.TB) string {
+	t.Helper()
+	suite.Need(t, suite.Command("git", "git"))
+	dir, err := script("source")
+	suite.Need(t, err)
+	return dir
+}
+
+// script runs tools/released.sh, which prints a path. Its progress and its errors go to the standard error.
+func script(what string) (string, error) {
 	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
-		return err
+		return "", err
 	}
-	tree := filepath.Join(dir, "tree")
-	version := "-X pentad.dev/pentad/process.version=0.0.0-released." + commit[:12]
-	for _, step := range []struct {
-		dir  string
-		args []string
-	}{
-		{strings.TrimSpace(string(top)), []string{"git", "archive", "--prefix", "tree/", "--output", tree + ".tar", commit}},
-		{dir, []string{"tar", "-xf", tree + ".tar"}},
-		{tree, []string{"go", "build", "-buildvcs=false", "-ldflags", version, "-o", filepath.Join(dir, "pentad"), "./cmd/pentad"}},
-	} {
-		cmd := exec.Command(step.args[0], step.args[1:]...)
-		cmd.Dir = step.dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", strings.Join(step.args, " "), err, out)
-		}
-	}
-	return os.Rename(filepath.Join(dir, "pentad"), binary)
+	cmd := exec.Command(filepath.Join(strings.TrimSpace(string(top)), "tools", "released.sh"), what)
+	cmd.Stderr = os.Stderr
+	path, err := cmd.Output()
+	return strings.TrimSpace(string(path)), err
 }

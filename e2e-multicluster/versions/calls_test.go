@@ -28,31 +28,56 @@ func follow(e *estate) *calls {
 	return c
 }
 
-// allGood reads the calls that were recorded since the last time, none of which may have failed, and returns their number.
-func (c *calls) allGood(during string) (ended int) {
+// read visits the calls that were recorded since the last time.
+func (c *calls) read(visit func(record.Request)) {
 	c.e.Helper()
 	readers, err := c.records.Readers()
 	c.e.must(err)
-	slowest, excused := time.Duration(0), 0
 	for _, r := range readers {
 		requests, _, err := r.Next()
 		c.e.must(err)
 		for _, call := range requests {
-			ended++
-			slowest = max(slowest, call.End.Sub(call.Start))
-			switch {
-			case call.OK():
-				if call.WriteID != "" {
-					c.written[call.WriteID] = true
-				}
-			case c.e.machine.lost(call.Start, call.End) > excuses:
-				excused++
-			default:
-				c.e.Errorf("while %s: a call from %s to %s failed at %d after %s: %s %s %s", during, call.Client, call.Service,
-					call.Start, call.End.Sub(call.Start), call.Code, call.Reason, call.Error)
+			if call.OK() && call.WriteID != "" {
+				c.written[call.WriteID] = true
 			}
+			visit(call)
 		}
 	}
+}
+
+// goOn waits until the client of each center has a new write acknowledged.
+func (c *calls) goOn() {
+	c.e.Helper()
+	from, clients := record.Now(), map[string]bool{}
+	c.e.until("all clients write", func(context.Context) error {
+		c.read(func(call record.Request) {
+			if call.OK() && call.WriteID != "" && call.Start > from {
+				clients[call.Client] = true
+			}
+		})
+		if len(clients) < len(c.e.centers()) {
+			return fmt.Errorf("only these have written: %v", clients)
+		}
+		return nil
+	})
+}
+
+// allGood reads the calls that were recorded since the last time, none of which may have failed, and returns their number.
+func (c *calls) allGood(during string) (ended int) {
+	c.e.Helper()
+	slowest, excused := time.Duration(0), 0
+	c.read(func(call record.Request) {
+		ended++
+		slowest = max(slowest, call.End.Sub(call.Start))
+		switch {
+		case call.OK():
+		case c.e.machine.lost(call.Start, call.End) > excuses:
+			excused++
+		default:
+			c.e.Errorf("while %s: a call from %s to %s failed at %d after %s: %s %s %s", during, call.Client, call.Service,
+				call.Start, call.End.Sub(call.Start), call.Code, call.Reason, call.Error)
+		}
+	})
 	c.e.Logf("%d calls, the slowest took %s; %d failed while the machine stood still", ended, slowest.Round(time.Millisecond), excused)
 	return ended
 }
@@ -99,13 +124,12 @@ func (e *estate) primaries() map[string]string {
 	return primaries
 }
 
-// stopWorkloads stops all but the servers, clients first, and compares what clients and stores have.
-func (e *estate) stopWorkloads() {
+// stopWorkloads stops all but the servers, clients first, and returns the primaries of the stores.
+func (e *estate) stopWorkloads() map[string]string {
 	e.Helper()
 	primaries := e.primaries()
 	for _, role := range []dev.Role{dev.RoleLoad, dev.RoleSample, dev.RoleAgent, dev.RoleRelay} {
 		e.site.Supervisor().Stop(e.site.Supervisor().Names(role)...)
 	}
-	e.calls.allGood("the workloads stopped")
-	e.calls.eachWriteIsStoredOnce(primaries)
+	return primaries
 }

@@ -19,6 +19,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/e2e-multicluster/released"
 )
 
 const (
@@ -35,6 +36,8 @@ type estate struct {
 	site            *dev.Site
 	data            string
 	released, today *build
+	// releasedLevel is the highest level that the released build knows.
+	releasedLevel uint32
 	// runs is the build of each process.
 	runs    map[string]*build
 	calls   *calls
@@ -48,6 +51,7 @@ type estate struct {
 // others of today's.
 func start(t *testing.T) *estate {
 	e := &estate{T: t, data: t.TempDir(), released: releasedBuild(t), today: todaysBuild(t), runs: map[string]*build{}}
+	e.releasedLevel = released.Level(t)
 	var err error
 	e.site, err = dev.Open(dev.Config{
 		Estate: "estate.yaml", Data: e.data, Binary: e.released.binary, Out: io.Discard, Log: slog.New(slog.DiscardHandler),

@@ -71,12 +71,16 @@ func (e *estate) oldServerStops(center string) {
 	e.replaceServers(e.today, center)
 }
 
-// oldRelayIsRefused: after the rise the released build cannot come back as a relay. It refuses the data folder of today's build;
-// with an empty one the servers refuse it, and their log names it.
+// oldRelayIsRefused checks that the released build cannot come back as a relay after the rise. The servers refuse it, and its log
+// says why. A build below level 4 already refuses the data directory of today's build.
 func (e *estate) oldRelayIsRefused(center string) {
 	e.Helper()
 	name := dev.RelayName(center, 1)
-	e.ends(name, "use the binary that wrote it")
+	if e.releasedLevel < 4 {
+		e.ends(name, "use the binary that wrote it")
+	}
+	e.site.Supervisor().Stop(name)
+	e.use(e.released, name)
 	e.must(os.RemoveAll(filepath.Join(e.data, "state", name)))
 	e.must(e.site.Supervisor().Start(name))
 	e.until("the servers refuse the old relay", func(context.Context) error { return e.said(name, name+" knows level") })

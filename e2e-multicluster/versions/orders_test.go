@@ -2,7 +2,30 @@
 
 package versions
 
-import "testing"
+import (
+	"testing"
+
+	"pentad.dev/pentad/dev/sample/record"
+)
+
+// The upgrade that the manual describes, once, while a TrafficShift runs. It judges no call by its time, so it also passes on a busy machine.
+func TestARollingUpgradeLosesNoWrite(t *testing.T) {
+	e := start(t)
+	e.thereAndBack()
+	e.beginShift()
+	e.replaceServers(e.today, "hz-a", "sh-a")
+	e.works()
+	e.replaceServers(e.today, "sz-a")
+	e.replaceRelays(e.today)
+	e.replaceAgents(e.today)
+	e.levelRises()
+	e.endShift()
+	e.works()
+	e.calls.goOn()
+	primaries := e.stopWorkloads()
+	e.calls.read(func(record.Request) {})
+	e.calls.eachWriteIsStoredOnce(primaries)
+}
 
 // One estate goes through all orders of an upgrade. It begins as the released build, under load.
 func TestBothBuildsRunInOneEstate(t *testing.T) {
@@ -34,7 +57,11 @@ func TestBothBuildsRunInOneEstate(t *testing.T) {
 	e.order("agents and relays are upgraded first, then servers", func() {
 		e.replaceAgents(e.today)
 		e.register("hz-a")
-		e.exported("hz-a", false, "tcp")
+		if e.releasedLevel < 4 {
+			e.exported("hz-a", false, "tcp")
+		} else {
+			e.exported("hz-a", true, "tcp", "udp")
+		}
 		e.replaceRelays(e.today)
 		e.works()
 		e.replaceServers(e.today, e.centers()...)
@@ -46,6 +73,8 @@ func TestBothBuildsRunInOneEstate(t *testing.T) {
 		e.oldServerStops("sz-a")
 		e.oldRelayIsRefused("hz-a")
 	})
-	e.stopWorkloads()
+	primaries := e.stopWorkloads()
+	e.calls.allGood("the workloads stopped")
+	e.calls.eachWriteIsStoredOnce(primaries)
 	e.snapshots(backup)
 }

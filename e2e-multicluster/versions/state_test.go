@@ -74,7 +74,7 @@ func objects(ctx context.Context, c *client.Client) ([]byte, error) {
 	return all.Bytes(), nil
 }
 
-// shifts lists the TrafficShifts, without the list's revision. The released build doesn't know the kind, so it holds none.
+// shifts lists the TrafficShifts, without the list's revision. A build below level 4 doesn't know the kind, so it holds none.
 func shifts(ctx context.Context, c *client.Client, options metav1.ListOptions) (runtime.Object, error) {
 	held := &v1alpha1.TrafficShiftList{}
 	list, err := c.TrafficShifts().List(ctx, options)
