@@ -11,7 +11,7 @@ TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
 .PHONY: help build package image demo drill-sale drill-stores dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-registries e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-etcd fuzz sim sim-planted drill-planted soak lint \
-	generate check-generated clean check-go
+	generate check-generated check-api verify e2e-tutorials clean check-go
 
 help: ## show this list
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -60,13 +60,16 @@ dev: build ## run a whole estate on this machine, until Ctrl-C
 idle: build ## measure an estate without traffic: processor time of each role, and growth on disk
 	@tools/idle.sh $(PENTAD) $(SECONDS)
 
-test: check-go ## run all tests (RACE=1: concurrent code under the race detector, and the searches for planted bugs too)
+test: check-go ## run all tests (RACE=1: concurrent code under the race detector, and the searches for planted bugs too; PACKAGES=./dir/...: only those)
 ifdef RACE
 	@command -v $${CC:-cc} >/dev/null || { echo "a C compiler is missing: the race detector needs one (set CC, or install gcc)." >&2; exit 1; }
 	@tools/race.sh $(TESTFLAGS)
 else
-	@$(GO) test $(TESTFLAGS) ./...
+	@$(GO) test $(TESTFLAGS) $(or $(PACKAGES),./...)
 endif
+
+verify: check-go ## run the long checks, about 90 minutes (SUITES="stores clusters": only those; SUITES=list names them)
+	@tools/verify.sh $(SUITES)
 
 # Only builds with the tag planted can break rules on purpose (process/planted).
 PLANTED = $(shell grep -rlw --include='*_test.go' 'suite.Planted' . | xargs -n 1 dirname | sort -u)
@@ -105,10 +108,14 @@ e2e: build ## test real processes in network namespaces, under faults (SHORT=1 t
 	@SHORT="$(SHORT)" KILLS="$(KILLS)" RUN="$(RUN)" tools/e2e.sh
 
 RELEASED ?=
-e2e-versions: build ## test rolling upgrades under load from the released build (RELEASED=COMMIT: from another one); e2e includes it
-	@PENTAD_BINARY=$(abspath $(PENTAD)) PENTAD_RELEASED="$(RELEASED)" $(GO) test -tags e2e -count 1 -v -timeout 30m ./e2e-multicluster/versions
+e2e-versions: build ## test rolling upgrades under load from the released build (RELEASED=COMMIT: from another one)
+	@PENTAD_BINARY=$(abspath $(PENTAD)) PENTAD_RELEASED="$(RELEASED)" $(GO) test -tags e2e -count 1 -v -vet=off -timeout 30m \
+		$(if $(RUN),-run '$(RUN)') ./e2e-multicluster/versions
 
-e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of registries and stores (ALL=1: also those that CI leaves out), installed once; without micromamba, in 10 to 30 minutes
+e2e-tutorials: build ## run the commands of the tutorials
+	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -tags e2e -count 1 -v -vet=off -timeout 20m ./e2e-multicluster/tutorials
+
+e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of registries and stores (ALL=1: also those that only make soak needs), installed once; without micromamba, in 10 to 30 minutes
 	@tools/e2e-deps.sh
 	@ALL="$(ALL)" tools/e2e-registries.sh deps
 	@ALL="$(ALL)" tools/e2e-stores.sh deps
@@ -150,23 +157,27 @@ PLANTS ?= .*
 drill-planted: build ## run drills with planted faults, which the verdict must find (PLANTS: a pattern for their names)
 	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -count=1 -vet=off -timeout 60m -run 'EachPlantedFaultIsFound/^($(PLANTS))$$' ./dev/drill
 
-# Tests that call suite.Soak have a long form. The other commands are longer runs of steps in CI.
+# Tests that call suite.Soak have a long form. The other commands are longer runs of suites of make verify.
 SOAKING = $(shell grep -rlw --include='*_test.go' 'suite.Soak' . | xargs -n 1 dirname | sort -u)
 soak: build ## run many hours of tests before a release: long explorations, simulations, fuzzing, all faults and planted bugs
 	@PENTAD_SOAK=1 $(GO) test -count 1 -v -tags planted -timeout 0 $(SOAKING)
 	@$(MAKE) --no-print-directory sim HOURS=200
 	@$(MAKE) --no-print-directory sim-planted
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory fuzz FUZZTIME=10m
-	@$(MAKE) --no-print-directory e2e
+	@$(MAKE) --no-print-directory e2e e2e-versions
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-clusters e2e-dataplanes
 	@PENTAD_SOAK=1 $(MAKE) --no-print-directory e2e-registries e2e-stores ALL=1
 	@$(MAKE) --no-print-directory e2e-mosn drill-stores
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy $(MAKE) --no-print-directory drill-planted
 
-lint: check-go ## run gofmt, vet and staticcheck, and check the import walls
+lint: check-go ## run gofmt, vet and staticcheck, check the import walls, and lint shell, Python and JavaScript
 	@tools/lint.sh
+	@tools/lint-scripts.sh
 
-generate: check-go ## generate the code for protobuf, deepcopy and OpenAPI
+check-api: check-go ## check that the Go packages for users are compatible with the released ones
+	@tools/check-api.sh
+
+generate: check-go ## generate the code for protobuf, deepcopy and OpenAPI, and the references of CLI, API and metrics
 	@tools/generate.sh
 
 check-generated: check-go ## check that the generated files match their sources

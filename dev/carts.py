@@ -3,6 +3,8 @@
 All cells append to one journal, which has no fence. So only the guards keep two writers apart, and the journal shows whether they did.
 OVERRUN is for how many seconds a slow handler ignores its deadline: 0, unless the drill plants that fault.
 """
+from __future__ import annotations
+
 import fcntl
 import http.server
 import json
@@ -10,11 +12,12 @@ import socket
 import sys
 import time
 import urllib.parse
+from typing import Any
 
 CELL, JOURNAL, OVERRUN = sys.argv[1], sys.argv[2], float(sys.argv[3])
 
 
-def write(entry, deadline):
+def write(entry: dict[str, object], deadline: float) -> bool:
     """Appends an entry unless the deadline has passed. The lock makes the check and the write one step."""
     with open(JOURNAL, "a") as journal:
         fcntl.flock(journal, fcntl.LOCK_EX)
@@ -29,17 +32,17 @@ class Carts(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
-    def answer(self, status):
+    def answer(self, status: int) -> None:
         self.send_response_only(status)
         self.send_header("content-length", "0")
         self.end_headers()
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         self.answer(200)
 
-    def do_POST(self):
+    def do_POST(self) -> None:
         url = urllib.parse.urlsplit(self.path)
-        entry = {"shard": int(self.headers["x-pentad-shard"]), "id": urllib.parse.parse_qs(url.query)["id"][0]}
+        entry: dict[str, object] = {"shard": int(self.headers["x-pentad-shard"]), "id": urllib.parse.parse_qs(url.query)["id"][0]}
         deadline = int(self.headers["x-pentad-deadline"]) / 1000
         written = write(entry, deadline)
         # This is the worst that a handler may do: it writes until its deadline, also after its caller has left.
@@ -49,12 +52,12 @@ class Carts(http.server.BaseHTTPRequestHandler):
 
 
 class Server(http.server.ThreadingHTTPServer):
-    def handle_error(self, request, address):
+    def handle_error(self, request: Any, address: Any) -> None:
         if not isinstance(sys.exc_info()[1], ConnectionError):  # callers may leave
             super().handle_error(request, address)
 
 
-server = Server(None, Carts, bind_and_activate=False)
+server = Server(("127.0.0.1", 0), Carts, bind_and_activate=False)
 server.socket.close()
 server.socket = socket.socket(fileno=3)
 server.serve_forever()

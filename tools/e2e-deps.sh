@@ -4,23 +4,15 @@
 #   PENTAD_E2E_DEPS=FOLDER        install into this folder, instead of one in the user's cache folder
 #   PENTAD_E2E_KUBERNETES=source  build Kubernetes too, in the version of e2e-multicluster/kube/parts/go.mod
 set -euo pipefail
+. "$(dirname "$0")/need.sh"
 cd "$(dirname "$0")/../e2e-multicluster/kube/parts"
 
-# need COMMAND PACKAGE installs what is missing, if that is possible.
-need() {
-	if command -v "$1" >/dev/null || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-		return
-	fi
-	echo "$1 is missing: installing $2"
-	apt-get install -y -q "$2" || { apt-get update -q && apt-get install -y -q "$2"; } ||
-		echo "$2 could not be installed: install it by hand, then try again" >&2
-}
-need nft nftables
-need socat socat # this and what follows: the pods of the conformance suite
-need nc netcat-openbsd
-need nslookup bind9-dnsutils
+need_program nft nftables
+need_program socat socat # this and what follows: the pods of the conformance suite
+need_program nc netcat-openbsd
+need_program nslookup bind9-dnsutils
 
-folder=${PENTAD_E2E_DEPS:-${XDG_CACHE_HOME:-$HOME/.cache}/pentad/e2e}
+folder=$deps
 mkdir -p "$folder"
 
 # The etcd and the CoreDNS of conda-forge are too old: this CoreDNS must know ServiceImports.

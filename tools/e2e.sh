@@ -7,16 +7,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# need COMMAND PACKAGE installs the package if the command is missing, and if apt-get can be used.
-need() {
-	if ! command -v "$1" >/dev/null && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-		echo "$1 is missing: installing $2"
-		apt-get install -y -q "$2" || { apt-get update -q && apt-get install -y -q "$2"; } ||
-			echo "$2 could not be installed: install it by hand, then try again" >&2
-	fi
-}
-need ip iproute2
-need mkfs.ext4 e2fsprogs
+. tools/need.sh
+need_program ip iproute2
+need_program mkfs.ext4 e2fsprogs
 
 export PENTAD_BINARY=${PENTAD_BINARY:-$PWD/.bin/pentad}
 arguments=(-tags e2e -count 1 -v -timeout 60m -vet=off)
@@ -35,6 +28,6 @@ if [ -n "${RUN:-}" ]; then
 	fi
 	exec go test "${arguments[@]}" -run "$RUN" ./e2e-multicluster
 fi
-# Those that start Kubernetes clusters, data planes or registries have targets of their own.
-mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes -e /registries)
+# Those that start Kubernetes clusters, data planes, registries, older builds or a tutorial have targets of their own.
+mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes -e /registries -e /versions -e /tutorials)
 go test -p 1 "${arguments[@]}" "${packages[@]}"

@@ -18,6 +18,8 @@ require (
 	k8s.io/kubectl v0.37.2
 )
 
+require golang.org/x/exp v0.0.0-20260410095643-746e56fc9e2f
+
 // Modules that Pentad needs too have the same version there, so that their packages are compiled once.
 require (
 	github.com/Azure/go-ansiterm v0.0.0-20250102033503-faa5f7b0171c // indirect

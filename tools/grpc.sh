@@ -17,6 +17,7 @@ need default-jdk-headless javac
 need maven mvn
 need python3-grpcio /usr/bin/python3 -c 'import grpc'
 # With nss_wrapper, a test gives one process a hosts file of its own.
+# shellcheck disable=SC2016 # the inner shell expands it
 need libnss-wrapper sh -c '[ -z "$(LD_PRELOAD=libnss_wrapper.so /bin/true 2>&1)" ]'
 
 pom=e2e-multicluster/dataplanes/testdata/pom.xml
@@ -25,7 +26,7 @@ for_node() { npm install --silent --no-audit --no-fund --prefix "$1" @grpc/grpc-
 for_java() { mvn --batch-mode --quiet --file "$pom" dependency:copy-dependencies -DoutputDirectory="$1"; }
 
 # Other versions get another folder. grpcio is compiled for one version of Python.
-folder=$deps/grpc-$({ declare -f for_python for_node && cat "$pom" && python3 --version || true; } | cksum | cut -d ' ' -f 1)
+folder=$deps/grpc-$({ declare -f for_python for_node; cat "$pom"; python3 --version || true; } | cksum | cut -d ' ' -f 1)
 mkdir -p "$folder"
 for language in python node java; do
 	[ -e "$folder/$language" ] || {

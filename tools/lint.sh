@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs gofmt, and staticcheck with the analyzers of go vet, and checks the import walls. It needs only Go.
+# lint-scripts.sh checks the other languages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

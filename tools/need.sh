@@ -2,6 +2,7 @@
 # Scripts that install programs for tests read this file.
 
 # Programs are installed once, into the user's cache folder, or into the folder in PENTAD_E2E_DEPS.
+# shellcheck disable=SC2034 # the scripts that read this file use it
 deps=${PENTAD_E2E_DEPS:-${XDG_CACHE_HOME:-$HOME/.cache}/pentad/e2e}
 
 # need PACKAGE COMMAND... installs the Debian package, as root, if the command does not work. It writes only to the standard error.
@@ -12,3 +13,6 @@ need() {
 			{ apt-get update -q && apt-get install -y -q --no-install-recommends "$1"; } || true
 	fi >&2
 }
+
+# need_program PROGRAM PACKAGE is like need, for a program that has no flag --version.
+need_program() { need "$2" sh -c "command -v $1"; }

@@ -4,6 +4,7 @@
 #   PENTAD_CONSUL=FILE  use this executable instead
 set -euo pipefail
 cd "$(dirname "$0")/consul"
+# shellcheck source=tools/need.sh
 . ../../need.sh
 
 if [ -z "${PENTAD_CONSUL:-}" ]; then

@@ -2,6 +2,7 @@
 # Prints the path of a script that runs Netflix' Eureka server. The first run builds the application in the folder eureka with Maven.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/eureka" && pwd)
+# shellcheck source=tools/need.sh
 . "$source/../../need.sh"
 
 folder=$deps/eureka-$(find "$source" -type f | sort | xargs -d '\n' cat | cksum | cut -d' ' -f1)

@@ -33,8 +33,8 @@ class HTTP(http.server.BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
 
-    def answer(self, status, text, headers={}):
-        self.begin(status, {"content-length": len(text), **headers})
+    def answer(self, status, text, headers=None):
+        self.begin(status, {"content-length": len(text), **(headers or {})})
         if self.command != "HEAD":
             self.wfile.write(text.encode())
 

@@ -1,0 +1,5 @@
+// The configuration of ESLint for lint-scripts.sh.
+const js = require('@eslint/js');
+const globals = require('globals');
+
+module.exports = [js.configs.recommended, {languageOptions: {globals: {...globals.browser, ...globals.node}}}];

@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# Runs the suites that the arguments name, or all of them. With the argument list, it prints their names. Each suite takes at most
+# 20 minutes on two cores. Unlike the gate, some suites judge times, so they need a quiet machine.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries stores clusters benchmarks)
+
+static() {
+	step "generated files" make check-generated
+	step "the Go packages for users" make check-api
+	step "lint" make lint
+}
+
+# race NAME GREP-ARGUMENTS... runs the concurrent tests of the packages that grep selects.
+race() {
+	local packages
+	packages=$(go list -f '{{.Dir}}/' ./... | sed "s|^$PWD|.|" | grep -E "${@:2}" | paste -sd ' ')
+	step "race detector: $1" make test RACE=1 PART=waiting PACKAGES="$packages"
+}
+servers='^\./(federation|client|crds)/' units='^\./(unitization|sidecar|dev|cmd)/'
+race-servers() { race "servers and their API" "$servers"; }
+race-units() { race "units, stores and the command line" "$units"; }
+race-agents() { race "agents, relays and all other packages" -v "$servers|$units"; }
+
+models() {
+	step "tests that only compute, and their planted bugs" make test RACE=1 PART=computing
+	step "simulated hours" make sim HOURS=4
+}
+
+fuzz() { step "fuzzing" make fuzz FUZZTIME=1s; }
+
+processes() { step "real processes in network namespaces, the short form" make e2e SHORT=1; }
+
+upgrades() {
+	step "upgrades from the released build, in every order" make e2e-versions
+	step "upgrades from level 3, with its data and backups" make e2e-versions RELEASED=833ddb9 RUN=TestBothBuilds
+}
+
+drills() {
+	local envoy
+	envoy=$(tools/envoy.sh)
+	step "the drill, also through gateways" env PENTAD_ENVOY="$envoy" make demo DRILLFLAGS='--gateways on'
+	step "the drill of a sale" env PENTAD_ENVOY="$envoy" make drill-sale DRILLFLAGS='--gateways on'
+	step "the drill of discovery" .bin/pentad drill --story discovery --data data/discovery
+	step "drills with a planted fault, which the verdict must find" make drill-planted PLANTS='removal|asynchronous'
+	step "the commands of the tutorials" make e2e-tutorials
+}
+
+dataplanes() { step "real data planes" make e2e-dataplanes; }
+
+registries() { step "real registries" make e2e-registries; }
+
+stores() {
+	step "real databases" make e2e-stores
+	step "the drills of PostgreSQL and MariaDB, the short form" make drill-stores SHORT=1
+}
+
+clusters() { step "real Kubernetes clusters" make e2e-clusters; }
+
+# benchmarks runs each benchmark once, to see that it works. The figures of so short a run mean nothing.
+benchmarks() {
+	local packages once=(-run '^$' -bench . -benchtime 1x -short)
+	step "installing real servers" make build e2e-deps
+	# tools/e2e-dataplanes.sh sets up the data planes. Consul is left out, because its build takes too long.
+	mapfile -t packages < <(git grep -lE '^func Benchmark' -- '*_test.go' ':!e2e-multicluster/dataplanes' ':!agents/consul' |
+		xargs -n 1 dirname | sort -u | sed 's|^|./|')
+	step "benchmarks in Go" env PENTAD_BINARY="$PWD/.bin/pentad" COREDNS="$deps/programs/coredns" \
+		go test -tags e2e -vet=off -p 1 -timeout 20m "${once[@]}" "${packages[@]}"
+	step "benchmarks with real data planes" tools/e2e-dataplanes.sh "${once[@]}"
+	step "the benchmark beside etcd" make bench-etcd \
+		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
+}
+
+if [ "$*" = list ]; then
+	echo "${suites[*]}"
+	exit
+fi
+[ $# != 0 ] || set -- "${suites[@]}"
+for suite; do
+	[[ " ${suites[*]} " == *" $suite "* ]] || { echo "SUITES: there is no suite $suite. Choose from: ${suites[*]}" >&2; exit 2; }
+done
+
+. tools/need.sh
+. tools/steps.sh
+step "installing what is missing" install_programs
+for suite; do
+	"$suite"
+done
