@@ -291,6 +291,11 @@ func (in PolicyReview) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Progress) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Progress"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Ramp) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Ramp"
 }
