@@ -25,7 +25,7 @@ func newSwitchoverCommand() *cobra.Command {
 		Use:   "switchover",
 		Short: "Move units and stores between centers: list, explain, approve or abort switchovers",
 		Long: `A Switchover is an object of the API. Apply one (see docs/examples), look at its plan, approve it, and follow its progress. See
-docs/concepts/units.md.`,
+docs/guides/run/switchover.md.`,
 		Args: cli.ExactArgs(),
 	}
 	cmd.AddCommand(object.Commands(v1alpha1.KindSwitchover, (*client.Client).Switchovers)...)
