@@ -73,6 +73,9 @@ func start(t *testing.T) *estate {
 	e.machine.watch(e)
 	e.must(e.site.Up(t.Context()))
 	e.calls = follow(e)
+	if e.releasedLevel >= 4 { // earlier builds start at their level
+		e.levelReaches(e.releasedLevel)
+	}
 	return e
 }
 

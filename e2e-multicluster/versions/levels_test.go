@@ -44,12 +44,12 @@ func (e *estate) heldByPause() {
 	}
 }
 
-// levelRises waits until the estate is at the highest level of today's build.
-func (e *estate) levelRises() {
+// levelReaches waits until the estate is at a level.
+func (e *estate) levelReaches(want uint32) {
 	e.Helper()
 	e.until("the level rises", func(ctx context.Context) error {
-		if got := e.level(ctx); got != level.Known {
-			return fmt.Errorf("the estate is at level %d, want %d:\n%s", got, level.Known, e.today.pentad(e.T, "status", "--data", e.data))
+		if got := e.level(ctx); got != want {
+			return fmt.Errorf("the estate is at level %d, want %d:\n%s", got, want, e.today.pentad(e.T, "status", "--data", e.data))
 		}
 		return nil
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/federation/level"
 )
 
 // The upgrade that the manual describes, once, while a TrafficShift runs. It judges no call by its time, so it also passes on a busy machine.
@@ -18,7 +19,7 @@ func TestARollingUpgradeLosesNoWrite(t *testing.T) {
 	e.replaceServers(e.today, "sz-a")
 	e.replaceRelays(e.today)
 	e.replaceAgents(e.today)
-	e.levelRises()
+	e.levelReaches(level.Known)
 	e.endShift()
 	e.works()
 	e.calls.goOn()
@@ -65,7 +66,7 @@ func TestBothBuildsRunInOneEstate(t *testing.T) {
 		e.replaceRelays(e.today)
 		e.works()
 		e.replaceServers(e.today, e.centers()...)
-		e.levelRises()
+		e.levelReaches(level.Known)
 		e.exported("hz-a", true, "tcp", "udp")
 		e.works()
 	})
