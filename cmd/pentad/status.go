@@ -29,15 +29,18 @@ func newStatusCommand() *cobra.Command {
 		Long: `Show the state of servers, relays and agents. The first line says whether writes go on, and how many more voters may be lost.
 The command needs no leader.
 
-It reads the admin pages whose addresses you give. With --kubeconfig, it asks each server in that file. Otherwise it reads the
+It reads the admin pages whose addresses you give. With --kubeconfig or --context, it asks each server in the kubeconfig. Otherwise it reads the
 admin pages of the estate in --data, or, if there is none, asks the servers in $KUBECONFIG. It also lists the processes that
-don't answer within two seconds; then the exit status is 1.
+don't answer within two seconds; then the exit status is 1. It doesn't say whether writes go on: scripts read "writes" for that.
 
 With -o json or -o yaml, "verdicts" has the first line for each Raft cluster whose servers answered, with "writes": yes, no or
 unknown. "servers", "relays" and "agents" have the status that each process reports, and "noAnswer" has the others.`,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
 			if file := cli.KubeconfigOf(cmd).File; file != "" && len(addresses) > 0 {
 				return process.Usagef("--kubeconfig: %q can't be combined with addresses: give one or the other", file)
+			}
+			if context := cli.KubeconfigOf(cmd).Context; context != "" && (len(addresses) > 0 || cmd.Flags().Changed("data")) {
+				return process.Usagef("--context: %q can't be combined with addresses or --data: give one or the other", context)
 			}
 			pages, err := statusPages(cmd, addresses, data)
 			if err != nil {

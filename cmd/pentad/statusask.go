@@ -35,7 +35,7 @@ func statusPages(cmd *cobra.Command, addresses []string, data string) ([]page, e
 	}
 	if len(addresses) == 0 {
 		kubeconfig := cli.KubeconfigOf(cmd)
-		given := kubeconfig.File != ""
+		given := kubeconfig != cli.Kubeconfig{}
 		if !given {
 			targets, err = dev.AdminPages(data)
 			given = err != nil && !cmd.Flags().Changed("data") && os.Getenv("KUBECONFIG") != ""

@@ -112,6 +112,12 @@ func writePlan(out io.Writer, s *v1alpha1.Switchover) {
 		fmt.Fprintf(table, "  store %s\tprimary %s\t->\t%s\n", m.Store, m.Primary, m.ToPrimary)
 	}
 	_ = table.Flush()
+	if s.Spec.AcceptDataLoss {
+		fmt.Fprintln(out, "  DATA LOSS is accepted: asynchronous stores lose the writes that were not copied yet")
+	}
+	for _, old := range s.Spec.OldPrimaries {
+		fmt.Fprintf(out, "  store %s is NOT FENCED but declared %s: if its old primary still runs, there are two writers\n", old.Store, old.Fact)
+	}
 }
 
 func newSwitchoverApproveCommand() *cobra.Command {

@@ -3,6 +3,8 @@ package cli
 import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"pentad.dev/pentad/process"
 )
 
 // The annotations of older spellings.
@@ -25,7 +27,7 @@ func Older(cmd *cobra.Command, now string) *cobra.Command {
 func OlderFlag(flags *pflag.FlagSet, name, shorthand, now string) {
 	present := flags.Lookup(now)
 	flags.AddFlag(&pflag.Flag{
-		Name: name, Shorthand: shorthand, Value: present.Value, DefValue: present.DefValue, Hidden: true,
+		Name: name, Shorthand: shorthand, Value: olderValue{present.Value, now}, DefValue: present.DefValue, Hidden: true,
 		Annotations: map[string][]string{NowAnnotation: {now}},
 	})
 }
@@ -33,4 +35,17 @@ func OlderFlag(flags *pflag.FlagSet, name, shorthand, now string) {
 // HideFlags hides the flags that cmd has so far. They belong to an older spelling.
 func HideFlags(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = true })
+}
+
+// olderValue refuses the name of a format. The older flags are called -o or --output, which choose the format of a read.
+type olderValue struct {
+	pflag.Value
+	now string
+}
+
+func (v olderValue) Set(value string) error {
+	if new(format).Set(value) == nil {
+		return process.Usagef("%q is a format, but here the flag is the older spelling of --%s: for that name, write ./%[1]s", value, v.now)
+	}
+	return v.Value.Set(value)
 }

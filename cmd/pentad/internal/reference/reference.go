@@ -21,6 +21,7 @@ Every command has the help on this page: ~pentad COMMAND --help~. A noun has ~li
 
 Every read takes ~-o json~ and ~-o yaml~, with the same fields and the same exit status as its text. Fields that hold a duration as a number count
 nanoseconds. Exit status, unless a command says otherwise: 0 done, 1 failed, 2 a wrong command, flag, file or object (nothing was started or changed).
+An object that doesn't exist gives 1 or 2, depending on the command.
 
 These flags may stand before or after the command. Commands that work on local files ignore them; processes, ~relay clients~ and ~kubefed import~
 refuse them.
