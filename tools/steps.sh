@@ -15,6 +15,7 @@ install_programs() {
 	need_program make make
 	need_program cc gcc                # for the race detector
 	need_program prometheus prometheus # for the queries of traffic shifts
+	need_program pgrep procps
 	need_program ip iproute2
 	need_program mkfs.ext4 e2fsprogs
 	if ! command -v kubectl >/dev/null; then # the version in Debian is too old
@@ -59,6 +60,16 @@ beside() {
 	besides[$i]=$! previous=$!
 }
 
+# hurry PROCESS gives the steps that run beside the others a normal priority, until a process ends. On a busy machine they would starve.
+hurry() {
+	local groups
+	groups=$(IFS=, && echo "${besides[*]}")
+	while kill -0 "$1" 2>/dev/null; do
+		pgrep -g "$groups" | xargs -r -n 1 chrt --all-tasks --other --pid 0 2>/dev/null || true
+		sleep 1
+	done
+}
+
 # join NAME... waits until the steps with these names have ended beside the others, and prints their output.
 join() {
 	local name i status
@@ -66,6 +77,7 @@ join() {
 		for i in "${!besides[@]}"; do
 			[ "${names[i]}" = "$name" ] || continue
 			printf '\n== waiting for a step beside the others: %s (%s)\n' "$name" "$(date -u +%H:%M:%S)"
+			hurry "${besides[$i]}"
 			status=0
 			wait "${besides[$i]}" || status=$?
 			unset "besides[$i]"
