@@ -62,14 +62,14 @@ clusters() { step "real Kubernetes clusters" make e2e-clusters; }
 benchmarks() {
 	local packages once=(-run '^$' -bench . -benchtime 1x -short)
 	step "installing real servers" make build e2e-deps
+	step "the benchmark beside etcd" make bench-etcd \
+		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
+	step "benchmarks with real data planes" tools/e2e-dataplanes.sh "${once[@]}"
 	# tools/e2e-dataplanes.sh sets up the data planes. Consul is left out, because its build takes too long.
 	mapfile -t packages < <(git grep -lE '^func Benchmark' -- '*_test.go' ':!e2e-multicluster/dataplanes' ':!agents/consul' |
 		xargs -n 1 dirname | sort -u | sed 's|^|./|')
 	step "benchmarks in Go" env PENTAD_BINARY="$PWD/.bin/pentad" COREDNS="$deps/programs/coredns" \
 		go test -tags e2e -vet=off -p 1 -timeout 20m "${once[@]}" "${packages[@]}"
-	step "benchmarks with real data planes" tools/e2e-dataplanes.sh "${once[@]}"
-	step "the benchmark beside etcd" make bench-etcd \
-		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
 }
 
 if [ "$*" = list ]; then

@@ -66,7 +66,7 @@ func (f faultyConfig) start() {
 // BenchmarkBesideFaultyClients measures the time in which a change reaches 100 good clients at two relays in turns. One relay also has
 // the streams of a faulty workload, which request the same service. MB is how much more live memory that relay has.
 func BenchmarkBesideFaultyClients(b *testing.B) {
-	for _, p := range slices.Concat(aggregated, separate) {
+	for _, p := range fullOrShort(slices.Concat(aggregated, separate), aggregated[:1]) {
 		run := func(fault string, streams int) {
 			b.Run(fmt.Sprintf("%s/%s/%d", p.Name, fault, streams), func(b *testing.B) {
 				besideFaulty(b, faultyConfig{Protocol: p, Fault: fault, Streams: streams})
@@ -94,13 +94,13 @@ func besideFaulty(b *testing.B, faulty faultyConfig) {
 	time.Sleep(time.Second) // the workload uses up its burst of requests
 	var alone, beside []time.Duration
 	for b.Loop() {
-		for range 10 {
-			for range 100 {
+		for range fullOrShort(10, 1) {
+			for range fullOrShort(100, 10) {
 				beside = append(beside, troubled.push())
 			}
 			// The faulty workload and its relay must not take processor time from the other relay.
 			resume := suspend(workload, troubled.child)
-			for range 100 {
+			for range fullOrShort(100, 10) {
 				alone = append(alone, usual.push())
 			}
 			resume()

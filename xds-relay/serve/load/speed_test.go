@@ -22,9 +22,18 @@ func quantile(times []time.Duration, percent int) float64 {
 	return slices.Sorted(slices.Values(times))[len(times)*percent/100].Seconds() * 1000
 }
 
+// fullOrShort returns short with the flag -short, which only checks that the benchmarks work.
+func fullOrShort[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 // compare lets servers push in turns, so that other work on the machine affects all alike.
 func compare(b *testing.B, clients fleetConfig, bytes int, programs ...string) []result {
-	const rounds, turn = 8, 200 * time.Millisecond
+	const turn = 200 * time.Millisecond
+	rounds := fullOrShort(8, 1)
 	fleets, results := make([]*fleet, len(programs)), make([]result, len(programs))
 	empty, start := make([]report, len(programs)), make([]report, len(programs))
 	for i, program := range programs {
@@ -59,7 +68,7 @@ func compare(b *testing.B, clients fleetConfig, bytes int, programs ...string) [
 // BenchmarkBesideBareGRPC sends changed endpoints of 1 KB to 5,000 streams over 50 connections. The relay's clients also have a
 // listener, routes and a cluster.
 func BenchmarkBesideBareGRPC(b *testing.B) {
-	for _, p := range aggregated {
+	for _, p := range fullOrShort(aggregated, aggregated[:1]) {
 		b.Run(p.Name, func(b *testing.B) {
 			r := compare(b, fleetConfig{protocol: p, streams: 5000, connections: 50, services: 1, types: allTypes}, 1000, "relay", "bare", "loop")
 			b.ReportMetric(quantile(r[0].times, 50), "ms")
@@ -76,7 +85,7 @@ func BenchmarkBesideBareGRPC(b *testing.B) {
 // BenchmarkBesideGoControlPlane compares the processor time of servers for one response. Large ones go to fewer streams, because the
 // snapshot cache would need minutes.
 func BenchmarkBesideGoControlPlane(b *testing.B) {
-	for _, p := range aggregated {
+	for _, p := range fullOrShort(aggregated, aggregated[:1]) {
 		for _, size := range []struct{ kb, streams int }{{1, 5000}, {25, 500}, {300, 50}} {
 			b.Run(fmt.Sprintf("%s/%dKB", p.Name, size.kb), func(b *testing.B) {
 				programs := []string{"relay", "snapshot", "linear", "bare"}
@@ -95,7 +104,7 @@ func BenchmarkBesideGoControlPlane(b *testing.B) {
 // connection of its own. The relay sends each four types of ten services. The bare server sends as many bytes in one response.
 func BenchmarkClientsReturnAtOnce(b *testing.B) {
 	issue := newIssuer()
-	for _, p := range aggregated {
+	for _, p := range fullOrShort(aggregated, aggregated[:1]) {
 		b.Run(p.Name, func(b *testing.B) {
 			storm := func(program string, bytes int, types []string) (seconds float64, _ report) {
 				server := startChild(b, role{Server: &serverConfig{Program: program, Bytes: bytes, Delta: p.Delta, Certificate: issue("server")}})
