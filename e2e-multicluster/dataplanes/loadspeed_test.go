@@ -50,6 +50,10 @@ func BenchmarkLoadReports(b *testing.B) {
 		planes, streams, targets int
 	}{{"grpc-1-target", "gRPC Go", 10_000, 1, 1}, {"grpc-3-targets", "gRPC Go", 10_000, 3, 1}, {"1000-envoys", "envoy", 1000, 1, 5}} {
 		b.Run(kind.name, func(b *testing.B) {
+			measureFor := 30 * time.Second
+			if testing.Short() { // only checks that the benchmark works
+				kind.planes, measureFor = 100, 5*time.Second
+			}
 			e := startEstate(b)
 			relay := e.site.Supervisor().Names(dev.RoleRelay)[0]
 			bare, barePID := e.startBareReader()
@@ -60,7 +64,7 @@ func BenchmarkLoadReports(b *testing.B) {
 			time.Sleep(e.relayMetric(relay, "pentad_lrs_interval_seconds"))
 			running, _ := e.site.Supervisor().Status(relay)
 			begun, sent, relayCPU, bareCPU := time.Now(), f.sent.Load(), e.processorTime(running.PID), e.processorTime(barePID)
-			time.Sleep(30 * time.Second)
+			time.Sleep(measureFor)
 			took := time.Since(begun).Seconds()
 			relayCPU, bareCPU = e.processorTime(running.PID)-relayCPU, e.processorTime(barePID)-bareCPU
 			s, err := e.operator.Service(e.ctx, service, client.Page{})
