@@ -130,9 +130,10 @@ func TestAServerWithoutAQuorumSignsNoTaskThatOpens(t *testing.T) {
 	if reopensWithoutQuorum(k) {
 		t.Fatal("a server without a quorum has reopened the primary")
 	}
-	if _, err := k.signAs(k.source(identity.RoleAgent, cluster("sh-a")), 0, "sh-a", make([]byte, link.NonceSize), 0); err != nil {
-		t.Errorf("a follower's task needs no quorum, but got %v", err)
-	}
+	comes(t, "a follower's task, which needs no quorum", func() error { // on a busy machine, a handshake may time out
+		_, err := k.signAs(k.source(identity.RoleAgent, cluster("sh-a")), 0, "sh-a", make([]byte, link.NonceSize), 0)
+		return err
+	})
 	k.start(1)
 	eventually(t, "reopening with a quorum", patient, k.of["db"]["hz-a"].isOpen)
 }
