@@ -100,6 +100,13 @@ func (l *leader) create(object v1alpha1.Object) {
 	}
 }
 
+// returns sets what the next call of the reconciler returns.
+func (l *leader) returns(result contract.Result, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.result, l.err = result, err
+}
+
 // reconciles checks which Centers were reconciled since the last call.
 func (l *leader) reconciles(when string, want ...string) {
 	l.Helper()
@@ -132,10 +139,10 @@ func TestAChangeReconcilesTheObjectsThatItConcerns(t *testing.T) {
 func TestAnObjectIsReconciledAgainAfterAnErrorOrOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := lead(t)
-		l.err = errors.New("no data")
+		l.returns(contract.Result{}, errors.New("no data"))
 		l.createCenter("b")
 		l.reconciles("after a creation", "b")
-		l.result.RequeueAfter = time.Minute
+		l.returns(contract.Result{RequeueAfter: time.Minute}, nil)
 		time.Sleep(time.Second)
 		l.reconciles("after an error", "b")
 		time.Sleep(58 * time.Second)
