@@ -21,4 +21,5 @@ apimachinery=k8s.io/apimachinery/pkg
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
 go run ./cmd/pentad reference >docs/reference/cli.md
 mapfile -t measured < <(git grep -l --untracked '"github.com/prometheus/client_golang/' -- '*.go' ':!*_test.go')
+(cd tools && go test -vet=off ./metricsgen >&2)
 .bin/metricsgen "${measured[@]}" >docs/reference/metrics.md

@@ -57,10 +57,14 @@ func read(dir string) ([]metric, error) {
 	for _, file := range files {
 		ast.Inspect(file, r.declare)
 	}
+	// A function literal comes before the function around it, which would otherwise be taken for a helper too.
+	innerFirst := slices.SortedFunc(maps.Keys(r.functions), func(a, b types.Object) int {
+		return int(r.functions[a].body.End() - r.functions[b].body.End())
+	})
 	for known := -1; known != len(r.helpers); {
 		known = len(r.helpers)
-		for object, f := range r.functions {
-			if !r.helpers[object] && r.scan(f.body, nil, 0).IsValid() {
+		for _, object := range innerFirst {
+			if !r.helpers[object] && r.scan(r.functions[object].body, nil, 0).IsValid() {
 				r.helpers[object] = true
 			}
 		}
