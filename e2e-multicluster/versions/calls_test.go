@@ -62,7 +62,7 @@ func (c *calls) goOn() {
 	})
 }
 
-// allGood reads the calls that were recorded since the last time, none of which may have failed, and returns their number.
+// allGood fails the test if a call has failed since the last read. It returns the number of calls.
 func (c *calls) allGood(during string) (ended int) {
 	c.e.Helper()
 	slowest, excused := time.Duration(0), 0

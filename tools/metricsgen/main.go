@@ -15,7 +15,7 @@ import (
 
 const holders = "agent, relay, keeper, sidecar, Go guard"
 
-// processes says who has the metrics with a prefix. The longest prefix applies.
+// processes maps the prefix of a metric to the processes that expose it. The longest prefix applies.
 var processes = map[string]string{
 	"pentad_agent_":               "agent",
 	"pentad_certificate_":         "agent, relay, dns",
