@@ -29,6 +29,19 @@ const (
 	CheckFence       = "fence"       // whether the database can be fenced at all
 )
 
+// The names of checks that can refuse a planned switchover, but never a Disaster.
+const (
+	CheckErrant      = "errant"      // the member has no transaction that originated at a replica
+	CheckConflicts   = "conflicts"   // no session can hold up the replay of the log
+	CheckArchive     = "archive"     // the archive of the log stays complete across a switchover
+	CheckUnlogged    = "unlogged"    // the tables that a switchover would empty
+	CheckSlots       = "slots"       // the consumers of changes can go on at the new primary
+	CheckConnections = "connections" // applications can't use up the driver's connections
+	CheckEvents      = "events"      // scheduled events run at the primary only
+	CheckFilters     = "filters"     // the member replicates all data
+	CheckMaintenance = "maintenance" // no administrator has taken the member out of the keeper's care
+)
+
 // The names of the keeper's own checks that servers interpret.
 const (
 	CheckOrder   = "order"   // the member has carried out the order in force
@@ -58,6 +71,8 @@ type Evidence struct {
 	// Lag is the age of the oldest write that the member lacks, and LagBytes the size of what it lacks. Both are 0 at the primary.
 	Lag      time.Duration `json:"lag,omitempty"`
 	LagBytes uint64        `json:"lagBytes,omitempty"`
+	// Settings has the settings that must be equal at all members, by the database's own names, with the values that the running server uses.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // Findings is what a keeper reports about its member, besides its State.

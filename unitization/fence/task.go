@@ -25,6 +25,9 @@ type Task struct {
 	Acknowledgements int `json:"acknowledgements"`
 	// HoldsPermit says that the member may be open only while it has a permit.
 	HoldsPermit bool `json:"holdsPermit"`
+	// Planned says that the order is known to come from a Planned switchover or a Drill. A step may then refuse what only a Disaster justifies.
+	// It is false in a Disaster, and also if a server or an agent of an earlier release passed the order on.
+	Planned bool `json:"planned,omitempty"`
 }
 
 // Action returns what the member must do.

@@ -15,16 +15,16 @@ import (
 // oldest is the oldest major version that the driver supports.
 const oldest = 15
 
-// Find returns the folder with the programs of the newest PostgreSQL on this machine. The error says what to install.
+// Find returns the directory with the programs of the PostgreSQL in the PATH, or else of the newest one from Debian. The error says what to install.
 func Find() (string, error) {
 	var folders []string
-	for version := 30; version >= oldest; version-- {
-		folders = append(folders, fmt.Sprintf("/usr/lib/postgresql/%d/bin", version))
-	}
 	if program, err := exec.LookPath("postgres"); err == nil {
 		if program, err = filepath.EvalSymlinks(program); err == nil {
 			folders = append(folders, filepath.Dir(program))
 		}
+	}
+	for version := 30; version >= oldest; version-- {
+		folders = append(folders, fmt.Sprintf("/usr/lib/postgresql/%d/bin", version))
 	}
 	for _, folder := range folders {
 		if !slices.ContainsFunc([]string{"postgres", "initdb", "pg_rewind", "pg_basebackup", "pg_waldump"}, func(name string) bool {
