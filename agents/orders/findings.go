@@ -99,5 +99,6 @@ func hasNews(a, b *modelpb.StoreFindings) bool {
 		a.Version != b.Version || a.Lineage != b.Lineage || a.Instance != b.Instance ||
 		moved(int64(a.LagMs), int64(b.LagMs)) || moved(a.ClockAheadMs, b.ClockAheadMs) ||
 		!slices.EqualFunc(a.Checks, b.Checks, func(x, y *modelpb.StoreCheck) bool { return x.Name == y.Name && x.Light == y.Light }) ||
+		!slices.EqualFunc(a.Settings, b.Settings, func(x, y *modelpb.StoreSetting) bool { return proto.Equal(x, y) }) ||
 		!slices.EqualFunc(a.Moves, b.Moves, func(x, y *modelpb.StoreMove) bool { return proto.Equal(x, y) })
 }

@@ -125,3 +125,24 @@ func TestOversizedFindingsBecomeAValidRecordThatKeepsTheWorst(t *testing.T) {
 		t.Errorf("got %.20q and the time %d, want no control character and no time", record.Doing, record.Moves[0].OpenedUnixUs)
 	}
 }
+
+func TestSettingsFitTheRecordAndStillDiffer(t *testing.T) {
+	long := strings.Repeat("x", model.MaxStoreText)
+	var found link.Findings
+	found.Settings = map[string]string{"a": long + "1", "b": long + "2", "c": "on"}
+	for i := range model.MaxStoreSettings {
+		found.Settings[strings.Repeat("z", i+1)] = ""
+	}
+	record := findingsRecord(found)
+	record.Store, record.Member = "db", "a"
+	value, err := model.Encode(record)
+	if err == nil {
+		record, err = model.DecodeStoreFindings("db", value)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := record.GetSettings(); got[0].GetValue() == got[1].GetValue() || got[2].GetName() != "c" || got[2].GetValue() != "on" {
+		t.Errorf("got %v", got[:3])
+	}
+}

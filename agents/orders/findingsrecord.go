@@ -2,6 +2,9 @@ package orders
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +41,20 @@ func findingsRecord(f link.Findings) *modelpb.StoreFindings {
 	for _, m := range lastOf(f.Moves, model.MaxStoreMoves) {
 		record.Moves = append(record.Moves, moveRecord(m))
 	}
+	names := slices.Sorted(maps.Keys(f.Settings))
+	for _, name := range names[:min(len(names), model.MaxStoreSettings)] {
+		record.Settings = append(record.Settings, &modelpb.StoreSetting{Name: clip(name, model.MaxStoreName), Value: settingValue(f.Settings[name])})
+	}
 	return record
+}
+
+// settingValue shortens a value that the record can't hold. It appends a hash, so that values that differ still do.
+func settingValue(value string) string {
+	if clip(value, model.MaxStoreText) == value {
+		return value
+	}
+	sum := sha256.Sum256([]byte(value))
+	return fmt.Sprintf("%s... (SHA-256 %x)", clip(value, model.MaxStoreName), sum[:8])
 }
 
 // lightOf treats an unknown light as red.
@@ -67,7 +83,7 @@ func moveRecord(m fence.Move) *modelpb.StoreMove {
 	if l := m.Loss; l != nil {
 		move.Loss = &modelpb.StoreLoss{
 			Token: l.Token, Transactions: l.Transactions, Bytes: l.Bytes, FirstUnixUs: unixMicro(l.First), LastUnixUs: unixMicro(l.Last),
-			Uncounted: clip(l.Uncounted, model.MaxStoreText), Saved: clip(l.Saved, model.MaxStoreText),
+			Uncounted: clip(l.Uncounted, model.MaxStoreText), Saved: clip(l.Saved, model.MaxStoreText), Compared: l.Compared,
 		}
 	}
 	return move

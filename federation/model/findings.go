@@ -21,6 +21,8 @@ const (
 	MaxStoreChecks = 32
 	MaxStoreMoves  = 8
 	MaxStoreParts  = 32
+	// MaxStoreSettings limits the settings of a StoreFindings.
+	MaxStoreSettings = 64
 	// MaxStoreName limits the names in a StoreFindings, and MaxStoreText all its other texts. Both are in bytes.
 	MaxStoreName = 64
 	MaxStoreText = 1024
@@ -66,6 +68,10 @@ func validateStoreFindings(f *modelpb.StoreFindings) field.ErrorList {
 	if n := len(f.GetMoves()); n > MaxStoreMoves {
 		return field.ErrorList{field.TooMany(moves, n, MaxStoreMoves)}
 	}
+	settings := field.NewPath("settings")
+	if n := len(f.GetSettings()); n > MaxStoreSettings {
+		return field.ErrorList{field.TooMany(settings, n, MaxStoreSettings)}
+	}
 	e := findingsErrors{append(validateName(field.NewPath("store"), f.GetStore()), validateMember(field.NewPath("member"), f.GetMember())...)}
 	e.text(nil, "error", f.GetError(), MaxStoreText)
 	e.text(nil, "version", f.GetVersion(), MaxStoreName)
@@ -79,6 +85,10 @@ func validateStoreFindings(f *modelpb.StoreFindings) field.ErrorList {
 	}
 	for i, move := range f.GetMoves() {
 		e.move(moves.Index(i), move)
+	}
+	for i, setting := range f.GetSettings() {
+		e.text(settings.Index(i), "name", setting.GetName(), MaxStoreName)
+		e.text(settings.Index(i), "value", setting.GetValue(), MaxStoreText)
 	}
 	return e.ErrorList
 }

@@ -14,15 +14,16 @@ import (
 
 // The names of the checks that servers make. Package fence names the checks of drivers.
 const (
-	checkFindings  = "findings"  // the member's findings are current
-	checkVersion   = "version"   // the member has the primary's major version
-	checkLineage   = "lineage"   // the member is a copy of the primary's database
-	checkInstances = "instances" // each member is another server
-	checkWriters   = "writers"   // at most one member is open
-	checkMembers   = "members"   // enough members are up for a fence and for the acknowledgements
-	checkClocks    = "clocks"    // the members' clocks agree
-	checkDrill     = "drill"     // the primary has moved recently
-	checkProof     = "proof"     // a Disaster can prove that the old primary is closed
+	checkFindings  = "findings"      // the member's findings are current
+	checkVersion   = "version"       // the member has the primary's major version
+	checkLineage   = "lineage"       // the member is a copy of the primary's database
+	checkInstances = "instances"     // each member is another server
+	checkWriters   = "writers"       // at most one member is open
+	checkMembers   = "members"       // enough members are up for a fence and for the acknowledgements
+	checkClocks    = "clocks"        // the members' clocks agree
+	checkEqual     = "equalSettings" // the settings that must agree are the same at all members
+	checkDrill     = "drill"         // the primary has moved recently
+	checkProof     = "proof"         // a Disaster can prove that the old primary is closed
 )
 
 const (
@@ -59,7 +60,7 @@ func (c checker) ofMember(m Member) (all []answers.StoreCheck) {
 	for _, own := range m.Findings.GetChecks() {
 		all = append(all, check(m.Center, printable(own.GetName()), lights[own.GetLight()], printable(own.GetFinding()), printable(own.GetRemedy())))
 	}
-	return append(all, c.differences(m)...)
+	return slices.Concat(all, c.differences(m), c.equalSettings(m))
 }
 
 // differences returns a red check for each reason why a member can't copy from the primary.
@@ -76,6 +77,37 @@ func (c checker) differences(m Member) (all []answers.StoreCheck) {
 			"check the keeper's data folder, or make the member again from a copy of the primary"))
 	}
 	return all
+}
+
+// equalSettings names each setting whose value differs between the primary and a member. It says nothing if neither reports settings, because
+// some drivers have none.
+func (c checker) equalSettings(m Member) []answers.StoreCheck {
+	own, primary := m.Findings.GetSettings(), c.primary.Findings.GetSettings()
+	if m.Center == c.primary.Center || !m.up() || !c.primary.up() || len(own)+len(primary) == 0 {
+		return nil
+	}
+	var differ []string
+	compared := 0
+	for _, s := range own {
+		i := slices.IndexFunc(primary, func(p *modelpb.StoreSetting) bool { return p.GetName() == s.GetName() })
+		if i < 0 {
+			continue
+		}
+		compared++
+		if want := primary[i].GetValue(); s.GetValue() != want {
+			differ = append(differ, fmt.Sprintf("%s is %.100q at %s, but %.100q at the primary %s", printable(s.GetName()), s.GetValue(), m.Center, want, c.primary.Center))
+		}
+	}
+	switch missing := max(len(own), len(primary)) - compared; {
+	case len(differ) > 0:
+		return []answers.StoreCheck{check(m.Center, checkEqual, answers.Red, strings.Join(differ, "; "),
+			"give each setting the same value at all members, and restart those whose value needs it")}
+	case missing > 0:
+		return []answers.StoreCheck{check(m.Center, checkEqual, answers.Yellow,
+			fmt.Sprintf("%d settings can't be compared with the primary %s, because only one of the two members reports them", missing, c.primary.Center),
+			"run the same version of Pentad in the keepers and agents of both")}
+	}
+	return []answers.StoreCheck{check(m.Center, checkEqual, answers.Green, fmt.Sprintf("%d settings have the primary's values", compared), "")}
 }
 
 // lossLimit compares a standby's lag with spec.lossLimit. verb says when the lag was measured.

@@ -12,6 +12,16 @@ import (
 // no permit while the servers elect a leader.
 var hitByDisaster = []string{fence.CheckRole, fence.CheckReplication, fence.CheckLag, fence.CheckOrder, fence.CheckPermit}
 
+// plannedOnly has the checks that can refuse a planned switchover, but never a Disaster.
+var plannedOnly = []string{
+	fence.CheckErrant, fence.CheckConflicts, fence.CheckArchive, fence.CheckUnlogged, fence.CheckSlots, fence.CheckConnections, fence.CheckEvents,
+	fence.CheckFilters, fence.CheckMaintenance, checkEqual,
+}
+
+// ofAnyMember has the checks that refuse a planned switchover at every member. The target catches up from the member with the highest position,
+// and an errant transaction can make that any member. A standby whose settings differ from the new primary's may stop its replay.
+var ofAnyMember = []string{fence.CheckErrant, checkEqual}
+
 // Prechecks returns the precheck of each store with keepers in a switchover's plan. A check stays red only if it matters for the plan and
 // the mode.
 func Prechecks(s *v1alpha1.Switchover, all []Evidence) (prechecks []answers.StorePrecheck) {
@@ -46,7 +56,7 @@ func standingChecks(e Evidence, primary string) []answers.StoreCheck {
 // plannedChecks needs the old primary, the target, and enough other members.
 func plannedChecks(e Evidence, move Move) []answers.StoreCheck {
 	return yellowIf(standingChecks(e, move.Primary), func(c answers.StoreCheck) bool {
-		return c.Member != "" && c.Member != move.Primary && c.Member != move.ToPrimary
+		return c.Member != "" && c.Member != move.Primary && c.Member != move.ToPrimary && !slices.Contains(ofAnyMember, c.Name)
 	})
 }
 
@@ -63,7 +73,7 @@ func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
 		all = append(all, c.ofMember(m)...)
 	}
 	all = yellowIf(all, func(found answers.StoreCheck) bool {
-		return found.Member != "" && (found.Member != move.ToPrimary || slices.Contains(hitByDisaster, found.Name))
+		return found.Member != "" && (found.Member != move.ToPrimary || slices.Contains(hitByDisaster, found.Name) || slices.Contains(plannedOnly, found.Name))
 	})
 	if move.Primary == move.ToPrimary {
 		return all

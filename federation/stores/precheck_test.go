@@ -215,3 +215,43 @@ func TestTheWayOutDependsOnTheCommit(t *testing.T) {
 		t.Error("an ended switchover has a way out")
 	}
 }
+
+func TestTheChecksOfPlannedMovesNeverRefuseADisaster(t *testing.T) {
+	for _, name := range []string{"errant", "conflicts", "archive", "unlogged", "slots", "connections", "events", "filters", "maintenance"} {
+		e := evidence(fails("b", name))
+		if got, want := notGreen(t, precheck(e, v1alpha1.SwitchoverPlanned, "b").Checks), "Red b "+name; got != want {
+			t.Errorf("planned: got %q, want %q", got, want)
+		}
+		if got, want := notGreen(t, precheck(e, v1alpha1.SwitchoverDisaster, "b").Checks), "Yellow b "+name; got != want {
+			t.Errorf("disaster: got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnErrantTransactionAtAnyMemberRefusesAPlannedMove(t *testing.T) {
+	if got, want := notGreen(t, precheck(evidence(fails("c", "errant")), v1alpha1.SwitchoverPlanned, "b").Checks), "Red c errant"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSettingsThatDifferAreNamedWithMembersAndValues(t *testing.T) {
+	limit := func(center, value string) edit {
+		return at(center, func(m *Member) {
+			m.Findings.Settings = []*modelpb.StoreSetting{{Name: "max_connections", Value: value}, {Name: "wal_level", Value: "replica"}}
+		})
+	}
+	e := evidence(limit("a", "100"), limit("b", "200"))
+	planned := precheck(e, v1alpha1.SwitchoverPlanned, "b").Checks
+	if got, want := notGreen(t, planned), "Red b equalSettings, Yellow c equalSettings"; got != want {
+		t.Errorf("planned: got %q, want %q", got, want)
+	}
+	if got, want := planned[0].Finding, `max_connections is "200" at b, but "100" at the primary a`; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if p := precheck(e, v1alpha1.SwitchoverDisaster, "b"); p.Light != answers.Yellow {
+		t.Errorf("disaster: got %q", notGreen(t, p.Checks))
+	}
+	if got := notGreen(t, State(evidence(limit("a", "100"), limit("b", "100"), limit("c", "100"))).Checks); got != "" {
+		t.Errorf("with equal settings: got %q", got)
+	}
+}

@@ -102,8 +102,10 @@ type StoreFindings struct {
 	Moves []*StoreMove `protobuf:"bytes,13,rep,name=moves,proto3" json:"moves,omitempty"`
 	// reported_unix_ms is when the agent wrote the record, by its own clock.
 	ReportedUnixMs int64 `protobuf:"varint,14,opt,name=reported_unix_ms,json=reportedUnixMs,proto3" json:"reported_unix_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// settings are the settings that must be equal at all members, sorted by name. Keepers and agents of level 4 report none.
+	Settings      []*StoreSetting `protobuf:"bytes,15,rep,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StoreFindings) Reset() {
@@ -234,6 +236,66 @@ func (x *StoreFindings) GetReportedUnixMs() int64 {
 	return 0
 }
 
+func (x *StoreFindings) GetSettings() []*StoreSetting {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+// StoreSetting is a setting of a database, with the value that the running server uses.
+type StoreSetting struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreSetting) Reset() {
+	*x = StoreSetting{}
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreSetting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreSetting) ProtoMessage() {}
+
+func (x *StoreSetting) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreSetting.ProtoReflect.Descriptor instead.
+func (*StoreSetting) Descriptor() ([]byte, []int) {
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StoreSetting) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StoreSetting) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
 // StoreCheck is one finding about a member.
 type StoreCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -247,7 +309,7 @@ type StoreCheck struct {
 
 func (x *StoreCheck) Reset() {
 	*x = StoreCheck{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[1]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -259,7 +321,7 @@ func (x *StoreCheck) String() string {
 func (*StoreCheck) ProtoMessage() {}
 
 func (x *StoreCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[1]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -272,7 +334,7 @@ func (x *StoreCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreCheck.ProtoReflect.Descriptor instead.
 func (*StoreCheck) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{1}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *StoreCheck) GetName() string {
@@ -321,7 +383,7 @@ type StoreMove struct {
 
 func (x *StoreMove) Reset() {
 	*x = StoreMove{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[2]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -333,7 +395,7 @@ func (x *StoreMove) String() string {
 func (*StoreMove) ProtoMessage() {}
 
 func (x *StoreMove) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[2]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -346,7 +408,7 @@ func (x *StoreMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreMove.ProtoReflect.Descriptor instead.
 func (*StoreMove) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{2}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *StoreMove) GetSwitchover() string {
@@ -410,7 +472,7 @@ type StorePart struct {
 
 func (x *StorePart) Reset() {
 	*x = StorePart{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[3]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +484,7 @@ func (x *StorePart) String() string {
 func (*StorePart) ProtoMessage() {}
 
 func (x *StorePart) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[3]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +497,7 @@ func (x *StorePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorePart.ProtoReflect.Descriptor instead.
 func (*StorePart) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{3}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StorePart) GetAction() string {
@@ -471,14 +533,16 @@ type StoreLoss struct {
 	// uncounted says why they could not be counted.
 	Uncounted string `protobuf:"bytes,6,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
 	// saved is the path of a copy of that part of the log, on the member's machine.
-	Saved         string `protobuf:"bytes,7,opt,name=saved,proto3" json:"saved,omitempty"`
+	Saved string `protobuf:"bytes,7,opt,name=saved,proto3" json:"saved,omitempty"`
+	// compared says that the driver compared both members' logs. Keepers of level 4 also report an empty loss without a comparison.
+	Compared      bool `protobuf:"varint,8,opt,name=compared,proto3" json:"compared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StoreLoss) Reset() {
 	*x = StoreLoss{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +554,7 @@ func (x *StoreLoss) String() string {
 func (*StoreLoss) ProtoMessage() {}
 
 func (x *StoreLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +567,7 @@ func (x *StoreLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreLoss.ProtoReflect.Descriptor instead.
 func (*StoreLoss) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{4}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StoreLoss) GetToken() uint64 {
@@ -555,11 +619,18 @@ func (x *StoreLoss) GetSaved() string {
 	return ""
 }
 
+func (x *StoreLoss) GetCompared() bool {
+	if x != nil {
+		return x.Compared
+	}
+	return false
+}
+
 var File_federation_model_modelpb_store_proto protoreflect.FileDescriptor
 
 const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\n" +
-	"$federation/model/modelpb/store.proto\x12\x0fpentad.model.v1\"\xb8\x03\n" +
+	"$federation/model/modelpb/store.proto\x12\x0fpentad.model.v1\"\xf3\x03\n" +
 	"\rStoreFindings\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -575,7 +646,11 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\x04open\x18\v \x01(\bR\x04open\x12\x14\n" +
 	"\x05doing\x18\f \x01(\tR\x05doing\x120\n" +
 	"\x05moves\x18\r \x03(\v2\x1a.pentad.model.v1.StoreMoveR\x05moves\x12(\n" +
-	"\x10reported_unix_ms\x18\x0e \x01(\x03R\x0ereportedUnixMs\"\x85\x01\n" +
+	"\x10reported_unix_ms\x18\x0e \x01(\x03R\x0ereportedUnixMs\x129\n" +
+	"\bsettings\x18\x0f \x03(\v2\x1d.pentad.model.v1.StoreSettingR\bsettings\"8\n" +
+	"\fStoreSetting\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x85\x01\n" +
 	"\n" +
 	"StoreCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -595,7 +670,7 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\tStorePart\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x17\n" +
-	"\atook_us\x18\x03 \x01(\x04R\x06tookUs\"\xd5\x01\n" +
+	"\atook_us\x18\x03 \x01(\x04R\x06tookUs\"\xf1\x01\n" +
 	"\tStoreLoss\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\"\n" +
 	"\ftransactions\x18\x02 \x01(\x04R\ftransactions\x12\x14\n" +
@@ -604,7 +679,8 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\flast_unix_us\x18\x05 \x01(\x03R\n" +
 	"lastUnixUs\x12\x1c\n" +
 	"\tuncounted\x18\x06 \x01(\tR\tuncounted\x12\x14\n" +
-	"\x05saved\x18\a \x01(\tR\x05saved*m\n" +
+	"\x05saved\x18\a \x01(\tR\x05saved\x12\x1a\n" +
+	"\bcompared\x18\b \x01(\bR\bcompared*m\n" +
 	"\n" +
 	"StoreLight\x12\x1b\n" +
 	"\x17STORE_LIGHT_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -625,26 +701,28 @@ func file_federation_model_modelpb_store_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_model_modelpb_store_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_federation_model_modelpb_store_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_federation_model_modelpb_store_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_federation_model_modelpb_store_proto_goTypes = []any{
 	(StoreLight)(0),       // 0: pentad.model.v1.StoreLight
 	(*StoreFindings)(nil), // 1: pentad.model.v1.StoreFindings
-	(*StoreCheck)(nil),    // 2: pentad.model.v1.StoreCheck
-	(*StoreMove)(nil),     // 3: pentad.model.v1.StoreMove
-	(*StorePart)(nil),     // 4: pentad.model.v1.StorePart
-	(*StoreLoss)(nil),     // 5: pentad.model.v1.StoreLoss
+	(*StoreSetting)(nil),  // 2: pentad.model.v1.StoreSetting
+	(*StoreCheck)(nil),    // 3: pentad.model.v1.StoreCheck
+	(*StoreMove)(nil),     // 4: pentad.model.v1.StoreMove
+	(*StorePart)(nil),     // 5: pentad.model.v1.StorePart
+	(*StoreLoss)(nil),     // 6: pentad.model.v1.StoreLoss
 }
 var file_federation_model_modelpb_store_proto_depIdxs = []int32{
-	2, // 0: pentad.model.v1.StoreFindings.checks:type_name -> pentad.model.v1.StoreCheck
-	3, // 1: pentad.model.v1.StoreFindings.moves:type_name -> pentad.model.v1.StoreMove
-	0, // 2: pentad.model.v1.StoreCheck.light:type_name -> pentad.model.v1.StoreLight
-	4, // 3: pentad.model.v1.StoreMove.parts:type_name -> pentad.model.v1.StorePart
-	5, // 4: pentad.model.v1.StoreMove.loss:type_name -> pentad.model.v1.StoreLoss
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3, // 0: pentad.model.v1.StoreFindings.checks:type_name -> pentad.model.v1.StoreCheck
+	4, // 1: pentad.model.v1.StoreFindings.moves:type_name -> pentad.model.v1.StoreMove
+	2, // 2: pentad.model.v1.StoreFindings.settings:type_name -> pentad.model.v1.StoreSetting
+	0, // 3: pentad.model.v1.StoreCheck.light:type_name -> pentad.model.v1.StoreLight
+	5, // 4: pentad.model.v1.StoreMove.parts:type_name -> pentad.model.v1.StorePart
+	6, // 5: pentad.model.v1.StoreMove.loss:type_name -> pentad.model.v1.StoreLoss
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_federation_model_modelpb_store_proto_init() }
@@ -658,7 +736,7 @@ func file_federation_model_modelpb_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_model_modelpb_store_proto_rawDesc), len(file_federation_model_modelpb_store_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
