@@ -119,7 +119,8 @@ func (s *Site) layKeeper(spec Spec, store string, m BankMember, server databaseS
 	config := &keeper.Config{
 		Store: store, Center: m.Center, DataDir: file("keeper"), Listen: keeper.Listen{GRPC: at[grpcListener], Admin: at[adminListener]},
 		Certificates: identity.Files{Cert: file("tls.crt"), Key: file("tls.key"), CA: file("ca.crt")},
-		Agent:        keeper.Agent{Cluster: m.Cluster(), Permits: []string{s.centers[m.Center].agent}}, Drivers: server.drivers,
+		Agent:        keeper.Agent{Cluster: m.Cluster(), Permits: []string{s.centers[m.Center].agent}}, Relays: s.Relays(m.Center),
+		Drivers: server.drivers,
 	}
 	text, err := yaml.Marshal(config)
 	if err != nil {

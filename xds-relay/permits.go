@@ -23,6 +23,7 @@ type permits struct {
 	hop    *permit.Hop
 	client *stream.Client
 	server *stream.Server
+	stores *storePermits
 	// reported is the last revision that was reported to the servers as the one in the resources. held is the revision of the permit.
 	reported atomic.Uint64
 	held     atomic.Uint64
@@ -30,6 +31,14 @@ type permits struct {
 	// for one value.
 	granted  chan struct{}
 	rendered <-chan struct{}
+}
+
+// Open implements permit.Grantor.
+func (p *permits) Open(ctx context.Context, open *permitpb.Open) (permit.Lease, error) {
+	if open.GetHolder() == permitpb.Holder_HOLDER_STORE {
+		return p.stores.Open(ctx, open)
+	}
+	return p.hop.Open(ctx, open)
 }
 
 // Granted implements permit.Holder.
@@ -89,18 +98,24 @@ func (r *Relay) openPermits(metrics process.Metrics) (err error) {
 	}); err != nil {
 		return err
 	}
+	if p.stores, err = r.newStorePermits(peers); err != nil {
+		return err
+	}
 	p.server, err = stream.NewServer(stream.ServerConfig{
-		Grantor: p.hop, Authorize: r.mayHold, Rules: r.pipeline.rules, Log: r.log, Metrics: metrics,
+		Grantor: p, Authorize: r.mayHold, Rules: r.pipeline.rules, Log: r.log, Metrics: metrics,
 	})
 	r.permits = p
 	return err
 }
 
-// mayHold allows a workload to have permits only for the cell in its certificate (rule 8).
+// mayHold allows a workload to have permits only for the cell or the store in its certificate (OWN-8).
 func (r *Relay) mayHold(ctx context.Context, open *permitpb.Open) error {
 	caller, err := identity.Caller(ctx)
 	if err != nil {
 		return status.Error(codes.Unauthenticated, err.Error())
+	}
+	if open.GetHolder() == permitpb.Holder_HOLDER_STORE {
+		return memberMayHold(caller, r.config.Center, open)
 	}
 	cell, ok := strings.CutPrefix(caller.Name, cellPrefix)
 	if !ok || open.GetHolder() != permitpb.Holder_HOLDER_GUARD || len(open.GetCells()) != 1 || open.GetCells()[0] != cell {

@@ -168,11 +168,11 @@ func (r *Relay) serveGRPC() {
 	permitpb.RegisterPermitsServer(r.grpc, r.permits.server)
 }
 
-// onlyXDS reports whether a caller can use nothing but xDS here: a workload that is not in a cell. The others may be guards, which
-// need permits also while this relay has no resources.
+// onlyXDS reports whether a caller can use nothing but xDS here: a workload that is neither in a cell nor a store's member. The others
+// may need permits, also while this relay has no resources.
 func onlyXDS(info credentials.AuthInfo) bool {
 	caller, err := identity.Caller(peer.NewContext(context.Background(), &peer.Peer{AuthInfo: info}))
-	return err == nil && caller.Role == identity.RoleWorkload && !strings.HasPrefix(caller.Name, cellPrefix)
+	return err == nil && caller.Role == identity.RoleWorkload && !strings.HasPrefix(caller.Name, cellPrefix) && !strings.HasPrefix(caller.Name, storePrefix)
 }
 
 // feedMethods are the methods that agents call to publish their feeds, and to read them back after a start. Workloads call all
@@ -223,6 +223,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	group.Go(func() error { return r.cache.Run(ctx) })
 	group.Go(func() error { return r.permits.client.Run(ctx) })
 	group.Go(func() error { return r.permits.report(ctx) })
+	group.Go(func() error { return r.permits.stores.run(ctx) })
 	group.Go(func() error { return r.loads.run(ctx) })
 	group.Go(func() error { return r.cut.Run(ctx, r.log) })
 	group.Go(func() error {

@@ -37,6 +37,8 @@ type Status struct {
 	// Permits is the relay's own permit. Guards describes the guards that it gives permits to.
 	Permits stream.ClientStatus `json:"permits"`
 	Guards  permit.HopStatus    `json:"guards"`
+	// StorePermits is the permit that the relay passes on to the members of stores. It is missing until one of them connects.
+	StorePermits *stream.ClientStatus `json:"storePermits,omitempty"`
 	// Certificate is missing if the servers don't sign and renew the certificate.
 	Certificate *join.Status `json:"certificate,omitempty"`
 	// Problems lists records that can't be used and services that can't be rendered, for which the previous state remains in use.
@@ -49,7 +51,7 @@ func (r *Relay) status() any {
 		Name: r.config.Name, Cluster: r.config.Cluster, Place: r.config.Place, Version: process.Version(),
 		Feeds:   r.upstream.Set().Report(),
 		Servers: r.upstream.Status(), Streams: r.xds.Streams(), Rejected: r.xds.RejectedPolicies(),
-		Permits: r.permits.client.Status(), Guards: r.permits.hop.Status(),
+		Permits: r.permits.client.Status(), Guards: r.permits.hop.Status(), StorePermits: r.permits.stores.status(),
 		Certificate: r.renewal.Status(), Upstreams: r.cache.Status(),
 	}
 	r.pipeline.report(&s)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -69,17 +70,17 @@ func (a authority) decide(ctx context.Context, command *intentpb.Command) error 
 	return nil
 }
 
-// mayHold allows relays and agents to request permits in their own name, for the center in which their cluster is declared.
+// mayHold allows relays and agents to request permits in their own name, for the center in which their cluster is declared. A relay may
+// also have a session of an agent's kind, to pass permits on to stores (STORE-49).
 func (s *Core) mayHold(ctx context.Context, open *permitpb.Open) error {
 	caller, err := identity.Caller(ctx)
 	if err != nil {
 		return status.Error(codes.Unauthenticated, err.Error())
 	}
-	roles := map[permitpb.Holder]identity.Role{
-		permitpb.Holder_HOLDER_RELAY: identity.RoleRelay, permitpb.Holder_HOLDER_AGENT: identity.RoleAgent,
+	roles := map[permitpb.Holder][]identity.Role{
+		permitpb.Holder_HOLDER_RELAY: {identity.RoleRelay}, permitpb.Holder_HOLDER_AGENT: {identity.RoleAgent, identity.RoleRelay},
 	}
-	if role, ok := roles[open.GetHolder()]; !ok || caller.Role != role || caller.Name != open.GetName() ||
-		caller.Cluster() != open.GetCluster() {
+	if !slices.Contains(roles[open.GetHolder()], caller.Role) || caller.Name != open.GetName() || caller.Cluster() != open.GetCluster() {
 		return status.Errorf(codes.PermissionDenied, "%s may not hold permits as %s %q of cluster %q: only in its own name",
 			caller, open.GetHolder(), open.GetName(), open.GetCluster())
 	}

@@ -122,19 +122,8 @@ func (m *member) orderCheck(now time.Time) fence.Check {
 
 // permitCheck says whether the member would get a permit if it were the primary.
 func (m *member) permitCheck() fence.Check {
-	check := fence.Check{Name: fence.CheckPermit, Light: fence.Red}
 	if m.permits.client == nil {
-		check.Finding = "the Store has holdsPermit, but the keeper's configuration has no agent.permits"
-		check.Remedy = "set agent.permits to the agent's listen.grpc, and restart the keeper"
-		return check
+		return permitCheck(nil, nil)
 	}
-	switch status := m.permits.client.Status(); {
-	case status.Left > 0:
-		check.Light, check.Finding = fence.Green, "the agent grants permits"
-	case status.Peer != "":
-		check.Finding, check.Remedy = "the agent answers, but has no permit itself", "check that the agent reaches a quorum of servers"
-	default:
-		check.Finding, check.Remedy = "the agent grants no permit: "+status.Error, "check agent.permits, and that the agent runs"
-	}
-	return check
+	return permitCheck(m.permits.client.Paths())
 }

@@ -11,8 +11,8 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-// maxAgentAddresses limits agent.permits, because a new stream may have to try them all.
-const maxAgentAddresses = 8
+// maxAddresses limits agent.permits and relays, because a new stream may have to try them all.
+const maxAddresses = 8
 
 // Config is the configuration file of a keeper.
 type Config struct {
@@ -27,6 +27,8 @@ type Config struct {
 	// Certificates are for the workload store/STORE.CENTER.
 	Certificates identity.Files `json:"certificates"`
 	Agent        Agent          `json:"agent"`
+	// Relays are the addresses of relays in this center: their listen.grpc. They grant permits too, so a primary outlives its agent.
+	Relays []string `json:"relays,omitempty"`
 	// Drivers has one block for each driver. Exactly one must be set.
 	Drivers
 }
@@ -62,16 +64,22 @@ func (c *Config) Validate() error {
 	if c.Listen.Admin != "" {
 		errs = append(errs, process.Address("listen.admin", c.Listen.Admin))
 	}
-	if n := len(c.Agent.Permits); n > maxAgentAddresses {
-		errs = append(errs, fmt.Errorf("agent.permits: has %d addresses: must have at most %d", n, maxAgentAddresses))
+	return errors.Join(append(errs, addresses("agent.permits", c.Agent.Permits), addresses("relays", c.Relays), c.Drivers.validate(c.DataDir))...)
+}
+
+// addresses returns an error for each wrong entry in a list of addresses.
+func addresses(field string, all []string) error {
+	var errs []error
+	if n := len(all); n > maxAddresses {
+		errs = append(errs, fmt.Errorf("%s: has %d addresses: must have at most %d", field, n, maxAddresses))
 	}
-	for i, address := range c.Agent.Permits {
-		errs = append(errs, process.Address(fmt.Sprintf("agent.permits[%d]", i), address))
-		if slices.Contains(c.Agent.Permits[:i], address) {
-			errs = append(errs, fmt.Errorf("agent.permits[%d]: %q is there twice", i, address))
+	for i, address := range all {
+		errs = append(errs, process.Address(fmt.Sprintf("%s[%d]", field, i), address))
+		if slices.Contains(all[:i], address) {
+			errs = append(errs, fmt.Errorf("%s[%d]: %q is there twice", field, i, address))
 		}
 	}
-	return errors.Join(append(errs, c.Drivers.validate(c.DataDir))...)
+	return errors.Join(errs...)
 }
 
 var labelPattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)

@@ -18,7 +18,6 @@ import (
 	"pentad.dev/pentad/unitization/keeper/fuse"
 	"pentad.dev/pentad/unitization/keeper/link"
 	"pentad.dev/pentad/unitization/permit"
-	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/unitization/permit/stream"
 )
 
@@ -38,9 +37,9 @@ type Keeper struct {
 	dir       *process.DataDir
 	listeners process.Listeners
 	metrics   process.Metrics
-	// fuse is nil if something else manages the server, and permits if the configuration has no agent.permits.
+	// fuse is nil if something else manages the server, and permits if the configuration has neither agent.permits nor relays.
 	fuse    *fuse.Fuse
-	permits *stream.Client
+	permits *permitPaths
 	member  *member
 	link    *link.Server
 }
@@ -128,27 +127,14 @@ func (k *Keeper) assemble(chosen driver, command []string) (err error) {
 	if p.core.mark, p.lock, err = openMark(path(tokenName)); err != nil {
 		return &process.UsageError{Err: err}
 	}
-	if k.fuse != nil && len(config.Agent.Permits) > 0 {
-		if k.permits, err = k.dialAgent(p.permits); err != nil {
+	if k.fuse != nil && len(config.Agent.Permits)+len(config.Relays) > 0 {
+		if k.permits, err = k.dialPermits(p.permits); err != nil {
 			return err
 		}
 		p.permits.client = k.permits
 	}
 	k.member, err = newMember(p)
 	return err
-}
-
-func (k *Keeper) dialAgent(holder permit.Holder) (*stream.Client, error) {
-	var peers []stream.Peer
-	for _, address := range k.config.Agent.Permits {
-		peers = append(peers, stream.Peer{Name: address, Address: address, TLS: k.identity.Client(identity.RoleAgent)})
-	}
-	return stream.NewClient(stream.ClientConfig{
-		Peers: peers, Holder: holder, Log: k.log, Metrics: k.metrics,
-		Open: &permitpb.Open{
-			Holder: permitpb.Holder_HOLDER_STORE, Name: k.config.Store + "." + k.config.Center, Center: k.config.Center, Stores: []string{k.config.Store},
-		},
-	})
 }
 
 // Run runs the keeper until ctx ends. It returns when the database's server and everything else has stopped.
@@ -204,9 +190,11 @@ type Status struct {
 	// PID is the id of the server's process, if the keeper runs one now.
 	PID int `json:"pid,omitempty"`
 	// Fuse is the time that the server has left unless a permit arrives. It is missing while the fuse is not set.
-	Fuse     string               `json:"fuse,omitempty"`
-	Permit   *stream.ClientStatus `json:"permit,omitempty"`
-	Findings fence.Findings       `json:"findings,omitzero"`
+	Fuse string `json:"fuse,omitempty"`
+	// Permit is the permit from the agent, and RelayPermit the one from a relay.
+	Permit      *stream.ClientStatus `json:"permit,omitempty"`
+	RelayPermit *stream.ClientStatus `json:"relayPermit,omitempty"`
+	Findings    fence.Findings       `json:"findings,omitzero"`
 }
 
 func (k *Keeper) status() any {
@@ -220,8 +208,7 @@ func (k *Keeper) status() any {
 		s.Fuse = left.Round(time.Millisecond).String()
 	}
 	if k.permits != nil {
-		held := k.permits.Status()
-		s.Permit = &held
+		s.Permit, s.RelayPermit = k.permits.Paths()
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

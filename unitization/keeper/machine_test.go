@@ -272,7 +272,9 @@ func (a lifeAgent) Ask() {
 	}
 }
 
-func (a lifeAgent) Status() stream.ClientStatus { return stream.ClientStatus{Left: time.Second} }
+func (a lifeAgent) Paths() (agent, relays *stream.ClientStatus) {
+	return &stream.ClientStatus{Left: time.Second}, &stream.ClientStatus{Left: time.Second}
+}
 
 // lifeFuse runs the model's server.
 type lifeFuse struct{ *life }

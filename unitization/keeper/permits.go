@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,10 +30,10 @@ type timer interface {
 	Disarm() error
 }
 
-// permitClient is the part of a stream.Client that permits uses.
+// permitClient is the part of permitPaths that permits uses.
 type permitClient interface {
 	Ask()
-	Status() stream.ClientStatus
+	Paths() (agent, relays *stream.ClientStatus)
 }
 
 // permits holds the member's permit, and keeps the fuse's deadline at the permit's end. It is a permit.Holder.
@@ -42,7 +43,7 @@ type permits struct {
 	clock       permit.Clock
 	log         *slog.Logger
 	broken      breakage
-	// client is nil if the configuration has no agent.permits.
+	// client is nil if the configuration has neither agent.permits nor relays.
 	client permitClient
 	// arrived has a value after each answer.
 	arrived chan struct{}
@@ -62,8 +63,13 @@ type permits struct {
 func (p *permits) Granted(granted *permit.Permit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.newest = granted
-	if end, err := p.end(p.token); p.armed && err == nil && end.After(p.deadline) {
+	// The answers of the two paths may overtake each other, and one path may have no permit to give.
+	now := p.clock.Now()
+	if had, got := p.newest.Left(now), granted.Left(now); had < leastPermit || got >= leastPermit &&
+		cmp.Or(cmp.Compare(granted.Revision, p.newest.Revision), cmp.Compare(got, had)) >= 0 {
+		p.newest = granted
+	}
+	if end, err := p.end(granted, p.token); p.armed && err == nil && end.After(p.deadline) {
 		p.deadline = end
 		if err := p.timer.Set(end); err != nil {
 			p.log.Error("can't move the fuse's deadline, so the server is halted", "error", err)
@@ -78,24 +84,24 @@ func (*permits) Closed() []uint64 { return nil }
 // Rendered returns 0: a keeper has no data planes.
 func (*permits) Rendered() uint64 { return 0 }
 
-// end returns the end of the newest permit, or the reason why that permit doesn't let the member open under a token.
-func (p *permits) end(token uint64) (time.Time, error) {
+// end returns the end of a permit, or the reason why that permit doesn't let the member open under a token.
+func (p *permits) end(granted *permit.Permit, token uint64) (time.Time, error) {
 	now := time.Now() // read first, so that a pause of this process makes the end earlier
-	left := p.newest.Left(p.clock.Now())
+	left := granted.Left(p.clock.Now())
 	if left < leastPermit {
-		return now, fmt.Errorf("%w: the agent grants none: check that the agent runs and reaches the servers", errNoPermit)
+		return now, fmt.Errorf("%w: no agent or relay grants one: check that they run and reach the servers", errNoPermit)
 	}
-	for _, s := range p.newest.Stores {
+	for _, s := range granted.Stores {
 		switch {
 		case s.GetStore() != p.store:
 		case s.GetPrimary() == p.self && s.GetToken() == token, p.broken.anyPermit.Active():
 			return now.Add(left), nil
 		default:
-			return now, fmt.Errorf("%w for the token %d: the agent's permit has the token %d and the primary %q",
+			return now, fmt.Errorf("%w for the token %d: the last permit has the token %d and the primary %q",
 				errNoPermit, token, s.GetToken(), s.GetPrimary())
 		}
 	}
-	return now, fmt.Errorf("%w: the agent's permit doesn't name the store %s", errNoPermit, p.store)
+	return now, fmt.Errorf("%w: the last permit doesn't name the store %s", errNoPermit, p.store)
 }
 
 // arm waits briefly for a permit under the token, and sets the fuse to its end. Call opened when the attempt to open has ended.
@@ -128,7 +134,7 @@ func (p *permits) arm(ctx context.Context, token uint64) error {
 func (p *permits) tryArm(token uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	end, err := p.end(token)
+	end, err := p.end(p.newest, token)
 	if err != nil {
 		return err
 	}

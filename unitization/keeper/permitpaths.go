@@ -1,0 +1,108 @@
+package keeper
+
+import (
+	"context"
+	"sync"
+
+	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/permit"
+	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/unitization/permit/stream"
+)
+
+// permitPaths requests permits from the agent and from a relay at the same time. So the loss of one of them costs no time, and the precheck
+// knows that the other one works (STORE-49). A client is nil if the configuration has no address for it.
+type permitPaths struct{ agent, relays *stream.Client }
+
+// dialPermits returns the paths in the configuration, which must have at least one.
+func (k *Keeper) dialPermits(holder permit.Holder) (_ *permitPaths, err error) {
+	dial := func(role identity.Role, addresses []string, config stream.ClientConfig) (*stream.Client, error) {
+		if len(addresses) == 0 {
+			return nil, nil
+		}
+		for _, address := range addresses {
+			config.Peers = append(config.Peers, stream.Peer{Name: address, Address: address, TLS: k.identity.Client(role)})
+		}
+		config.Holder, config.Log = holder, k.log.With("from", string(role))
+		config.Open = &permitpb.Open{
+			Holder: permitpb.Holder_HOLDER_STORE, Name: k.config.Store + "." + k.config.Center, Center: k.config.Center, Stores: []string{k.config.Store},
+		}
+		return stream.NewClient(config)
+	}
+	var p permitPaths
+	if p.agent, err = dial(identity.RoleAgent, k.config.Agent.Permits, stream.ClientConfig{Metrics: k.metrics}); err != nil {
+		return nil, err
+	}
+	p.relays, err = dial(identity.RoleRelay, k.config.Relays, stream.ClientConfig{})
+	return &p, err
+}
+
+func (p *permitPaths) clients() (all []*stream.Client) {
+	for _, c := range []*stream.Client{p.agent, p.relays} {
+		if c != nil {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Run requests permits until ctx ends.
+func (p *permitPaths) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	for _, c := range p.clients() {
+		running.Go(func() { _ = c.Run(ctx) }) // it never fails
+	}
+	running.Wait()
+	return nil
+}
+
+// Ask requests a permit on each path now.
+func (p *permitPaths) Ask() {
+	for _, c := range p.clients() {
+		c.Ask()
+	}
+}
+
+// Paths returns the state of each path, or nil for one that is not configured.
+func (p *permitPaths) Paths() (agent, relays *stream.ClientStatus) {
+	status := func(c *stream.Client) *stream.ClientStatus {
+		if c == nil {
+			return nil
+		}
+		s := c.Status()
+		return &s
+	}
+	return status(p.agent), status(p.relays)
+}
+
+// permitCheck says whether the member would get a permit if it were the primary, and whether it would keep it after the loss of one process.
+func permitCheck(agent, relays *stream.ClientStatus) fence.Check {
+	agentProblem, agentRemedy := pathProblem(agent, "the agent", "agent.permits")
+	relayProblem, relayRemedy := pathProblem(relays, "a relay", "relays")
+	check := fence.Check{Name: fence.CheckPermit, Light: fence.Yellow}
+	switch {
+	case agentProblem == "" && relayProblem == "":
+		check.Light, check.Finding = fence.Green, "the agent and a relay grant permits"
+	case agentProblem == "":
+		check.Finding, check.Remedy = "only the agent grants permits, so its failure would halt the primary: "+relayProblem, relayRemedy
+	case relayProblem == "":
+		check.Finding, check.Remedy = "only relays grant permits: "+agentProblem, agentRemedy
+	default:
+		check.Light, check.Finding, check.Remedy = fence.Red, "the member gets no permit: "+agentProblem+"; "+relayProblem, agentRemedy
+	}
+	return check
+}
+
+// pathProblem returns why a path brings no permit, and what to do. Both are empty if it works.
+func pathProblem(s *stream.ClientStatus, who, field string) (problem, remedy string) {
+	switch {
+	case s == nil:
+		return "the keeper's configuration has no " + field, "set " + field + " to the listen.grpc of " + who + " in this center, and reload the keeper"
+	case s.Left > 0:
+		return "", ""
+	case s.Peer != "":
+		return who + " answers, but has no permit itself", "check that " + who + " reaches a quorum of servers, and that the servers are not of an earlier release"
+	}
+	return who + " grants none: " + s.Error, "check " + field + ", and that " + who + " runs and is not of an earlier release"
+}
