@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -66,7 +65,7 @@ func (p *storePermits) status() *stream.ClientStatus {
 
 // memberMayHold allows the member of a store to have permits only for the store in its certificate, and only in the relay's center.
 func memberMayHold(caller identity.ID, center string, open *permitpb.Open) error {
-	if !slices.ContainsFunc(open.GetStores(), func(store string) bool { return caller.Name == link.Name(store, center) }) || len(open.GetStores()) != 1 {
+	if stores := open.GetStores(); len(stores) != 1 || caller.Name != link.Name(stores[0], center) {
 		return status.Errorf(codes.PermissionDenied, "%s may not have permits for the stores %q: this relay grants a member of the center %s permits "+
 			"for the store that its certificate names", caller, open.GetStores(), center)
 	}

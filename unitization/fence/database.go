@@ -43,8 +43,8 @@ type Database interface {
 	// reports them with Step.Lost, and then removes them by a rewind or a new copy. It removes nothing unless Step.MayDiscard is set and the
 	// target is open under the order's token. It keeps the old data until the new copy is complete, because a majority may need this member.
 	//
-	// If Follow has proved from both members' logs that the target lacks nothing, it calls Step.Lost with a zero Loss. Without any call, the
-	// loss of a former primary is reported as unknown.
+	// If Follow has proved from both members' logs that the target lacks nothing, it calls Step.Lost with no transactions, and with the newest
+	// token in the member's own data. Without any call, the loss of a former primary is reported as unknown.
 	Follow(context.Context, Step) error
 
 	// Inspect checks whether the member could do its part in a switchover. It changes no data, and takes at most a few seconds. If the keeper has

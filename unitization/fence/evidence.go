@@ -46,7 +46,7 @@ const (
 const (
 	CheckOrder   = "order"   // the member has carried out the order in force
 	CheckProcess = "process" // the keeper can start the server
-	CheckPermit  = "permit"  // the agent grants permits
+	CheckPermit  = "permit"  // the agent and a relay grant permits
 )
 
 // Check is one finding about a member.

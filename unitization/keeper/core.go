@@ -224,13 +224,21 @@ func (c *core) finish(t *fence.Task, open bool, at fence.Position) error {
 	return nil
 }
 
-// mayLose returns an error unless Follow may remove these writes. A member that has followed the primary under this order can have other
+// nothingLost returns what a driver's proof that the primary lacks nothing says about the member's time as the primary. It returns false if
+// there was no such time. The proof covers the data that the member has now, and an operator may have replaced that by a copy.
+func (c *core) nothingLost(proved fence.Loss) (loss fence.Loss, wrote bool) {
+	loss = fence.Loss{Token: c.mark.WroteUnder, Bytes: proved.Bytes, Saved: proved.Saved}
+	if c.empty || proved.Token > loss.Token {
+		loss.Uncounted = "the old primary's data was replaced before it was compared"
+	}
+	return loss, c.mark.Wrote
+}
+
+// mayLose returns an error unless Follow may remove writes. A member that has followed the primary under this order can have other
 // writes only if it was opened against the order, maybe while no keeper ran.
-func (c *core) mayLose(p plan, loss fence.Loss) error {
+func (c *core) mayLose(p plan) error {
 	m := &c.mark
 	switch {
-	case loss.Transactions == 0 && loss.Uncounted == "":
-		return nil
 	case (m.Done || m.Stray && m.StrayIn == m.Order.UID) && !c.broken.discardsStray.Active():
 		m.setStray(m.Order.UID)
 		return errStray

@@ -142,7 +142,7 @@ func (l *life) repair(ctx context.Context, s fence.Step) error {
 		return l.site.Server.Start(ctx)
 	}
 	if loss.Transactions == 0 && !damaged {
-		return nil
+		return s.Lost(loss)
 	}
 	if !s.MayDiscard {
 		return errors.New("the member has writes that the primary lacks")

@@ -117,13 +117,13 @@ func (j *journal) lost(o fence.Order, loss fence.Loss) error {
 	return j.save()
 }
 
-// rejoined records that a former primary follows again. If the driver has reported no loss, the member has lost nothing.
-func (j *journal) rejoined(o fence.Order, wroteUnder uint64) {
+// concluded records what a former primary has lost, unless that is recorded already. It doesn't wait for the disk.
+func (j *journal) concluded(o fence.Order, loss fence.Loss) {
 	j.mu.Lock()
-	reported := slices.ContainsFunc(j.moves, func(m fence.Move) bool { return m.Loss != nil && (m.UID == o.UID || m.Loss.Token == wroteUnder) })
+	reported := slices.ContainsFunc(j.moves, func(m fence.Move) bool { return m.Loss != nil && (m.UID == o.UID || m.Loss.Token == loss.Token) })
 	j.mu.Unlock()
 	if !reported {
-		j.edit(o, func(m *fence.Move) { m.Loss = &fence.Loss{Token: wroteUnder} })
+		j.edit(o, func(m *fence.Move) { m.Loss = &loss })
 	}
 }
 

@@ -153,6 +153,22 @@ func TestAnOldPrimaryThatLostNothingSaysSo(t *testing.T) {
 	})
 }
 
+func TestALossIsUnknownWithoutAProofAboutTheOldData(t *testing.T) {
+	for want, replace := range map[string]func(*machine){
+		"was replaced":    func(w *machine) { w.own, w.epoch = 0, promote2.Token }, // by a copy of the new primary
+		"did not compare": func(w *machine) { w.own, w.empty = 0, true },
+	} {
+		onMachine(t, "a", nil, func(s scene) {
+			s.obeys(standing, unfence1, fence2)
+			s.with(func() { replace(s.machine) })
+			s.obeys(promote2)
+			if loss := s.findings().Moves[1].Loss; loss == nil || loss.Token != 6 || !strings.Contains(loss.Uncounted, want) {
+				s.t.Errorf("got the loss %+v, want an unknown one under token 6 with %q", loss, want)
+			}
+		})
+	}
+}
+
 func TestTasksForOthersAreRefused(t *testing.T) {
 	onMachine(t, "a", nil, func(s scene) {
 		for want, edit := range map[string]func(*fence.Task){

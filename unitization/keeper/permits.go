@@ -107,7 +107,7 @@ func (p *permits) end(granted *permit.Permit, token uint64) (time.Time, error) {
 // arm waits briefly for a permit under the token, and sets the fuse to its end. Call opened when the attempt to open has ended.
 func (p *permits) arm(ctx context.Context, token uint64) error {
 	if p.client == nil {
-		return fmt.Errorf("%w: the Store has holdsPermit, but the keeper's configuration has no agent.permits: add the agent's listen.grpc", errNoPermit)
+		return fmt.Errorf("%w: the Store has holdsPermit, but the keeper's configuration has neither agent.permits nor relays: add their listen.grpc", errNoPermit)
 	}
 	giveUp := time.After(permitWait)
 	for ask := true; ; {

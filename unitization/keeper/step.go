@@ -79,7 +79,7 @@ func (m *member) record(j *job, before mark, succeeded bool, now time.Time) {
 	switch action := j.task.Action(); {
 	case !succeeded || order.UID == "":
 	case action == fence.Follow && before.Wrote:
-		m.journal.rejoined(order, before.WroteUnder)
+		m.journal.concluded(order, fence.Loss{Token: before.WroteUnder, Uncounted: "the driver did not compare the logs of the old and the new primary"})
 	case opens(action):
 		m.pause = pauseSearch{order: order, tries: pauseTries}
 	}
@@ -218,13 +218,19 @@ func (m *member) closeUnfused(ctx context.Context) {
 
 // lose is Step.Lost.
 func (m *member) lose(order fence.Order, p plan, loss fence.Loss) (err error) {
-	m.change(func() { err = m.core.mayLose(p, loss) })
+	if loss.Transactions == 0 && loss.Uncounted == "" {
+		m.change(func() {
+			if loss, wrote := m.core.nothingLost(loss); wrote {
+				m.journal.concluded(order, loss)
+			}
+		})
+		return nil
+	}
+	m.change(func() { err = m.core.mayLose(p) })
 	if err != nil {
 		return err
 	}
-	if loss.Transactions > 0 || loss.Uncounted != "" {
-		m.log.Warn("the member has writes that the primary lacks, and removes them", "switchover", order.Switchover, "token", loss.Token,
-			"transactions", loss.Transactions, "bytes", loss.Bytes, "uncounted", loss.Uncounted, "saved", loss.Saved)
-	}
+	m.log.Warn("the member has writes that the primary lacks, and removes them", "switchover", order.Switchover, "token", loss.Token,
+		"transactions", loss.Transactions, "bytes", loss.Bytes, "uncounted", loss.Uncounted, "saved", loss.Saved)
 	return m.journal.lost(order, loss)
 }
