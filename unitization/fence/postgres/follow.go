@@ -54,6 +54,9 @@ func (d *Driver) replicate(ctx context.Context, step fence.Step, from fence.Memb
 	if err := approve(nil, source); err != nil {
 		return fmt.Errorf("this member needs a copy of %s, but %w", from.Name, err)
 	}
+	if err := d.reportEmptied(step); err != nil {
+		return err
+	}
 	return d.rebuild(ctx, step, source, false)
 }
 
@@ -124,7 +127,7 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	if own.diverged = !r.follows; own.diverged || own.end < source.oldest && !own.restores {
 		return d.rejoin(ctx, step, own, source, r, approve)
 	}
-	if err := d.reportLoss(ctx, step, own, own.end); err != nil {
+	if err := d.reportLoss(ctx, step, own, source, own.end); err != nil {
 		return err
 	}
 	step.Doing("connect", from.Name)

@@ -23,7 +23,7 @@ const (
 )
 
 // reportLoss reports what the member has after the fork (rule 13 of stores). An old primary reports even if it has lost nothing.
-func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own *survey, fork lsn) error {
+func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *survey, fork lsn) error {
 	noted := d.notes.read()
 	if fork >= own.end && (!noted.Wrote || step.Order.Token == 0) {
 		return nil
@@ -55,6 +55,24 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own *survey, f
 			d.site.Log.Warn("can't save the WAL of the lost transactions", "error", err)
 		}
 	}
+	if noted.Wrote && step.Order.Token > 0 {
+		if why := incomplete(&own.wal, &source.wal, fork, noted.Opened.Token); why != "" {
+			loss.Token, loss.Uncounted = noted.Opened.Token, why
+		}
+	}
+	return recordLoss(step, loss)
+}
+
+// reportEmptied reports an unknown loss if the member was a primary, and its data directory is empty now.
+func (d *Driver) reportEmptied(step fence.Step) error {
+	noted := d.notes.read()
+	if !noted.Wrote || noted.Damaged || step.Order.Token == 0 { // the loss is reported before a rewind or a copy damages the directory
+		return nil
+	}
+	return recordLoss(step, fence.Loss{Token: noted.Opened.Token, Uncounted: "the data directory was emptied before its WAL was compared with the new primary's"})
+}
+
+func recordLoss(step fence.Step, loss fence.Loss) error {
 	if err := step.Lost(loss); err != nil {
 		return fmt.Errorf("record the loss: %w", err)
 	}

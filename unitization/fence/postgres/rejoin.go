@@ -42,7 +42,7 @@ func (d *Driver) rejoin(ctx context.Context, step fence.Step, own, source *surve
 	if _, at, err := d.Status(ctx); err != nil || lsn(at.Index) != own.end {
 		return errors.Join(err, errors.New("the member has received more WAL while it was compared"))
 	}
-	if err := d.reportLoss(ctx, step, own, r.fork); err != nil {
+	if err := d.reportLoss(ctx, step, own, source, r.fork); err != nil {
 		return err
 	}
 	known := own.token() == 0 || source.hasToken(own.token())

@@ -45,6 +45,13 @@ max_wal_size = 256MB
 log_checkpoints = off
 `
 
+// archiveSettings take the directory of the archive. The archive_command never overwrites a file, leaves no partial one, and fails for a file
+// that the archive has already, as the example in PostgreSQL's manual does.
+const archiveSettings = `archive_mode = on
+archive_command = 'test ! -f "%[1]s/%%f" && cp %%p "%[1]s/tmp.$$" && mv "%[1]s/tmp.$$" "%[1]s/%%f"'
+restore_command = 'test -f "%[1]s/%%f" && cp "%[1]s/%%f" %%p'
+`
+
 const access = "host all all 127.0.0.1/32 scram-sha-256\nhost replication pentad 127.0.0.1/32 scram-sha-256\n"
 
 var memberName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,39}$`)
@@ -63,6 +70,8 @@ type Options struct {
 	Acknowledgements int
 	// SQL has statements that AppUser runs in AppDatabase before the members are copied. It may be empty, and must have no comments.
 	SQL string
+	// Archive gives all members an archive_command and a restore_command for one shared WAL archive, Group.Archive.
+	Archive bool
 }
 
 // Group is a primary with its standbys.
@@ -72,6 +81,8 @@ type Group struct {
 	Owner Account
 	// AppPassword is the password of AppUser. AdminPassword is the password of the superuser postgres.
 	AppPassword, AdminPassword string
+	// Archive is the directory of the WAL archive, or empty if the group has none.
+	Archive string
 }
 
 // Member is one member of a Group.
@@ -166,6 +177,14 @@ func (t *Template) Create(o Options) (*Group, error) {
 		addresses = append(addresses, port.Address(number))
 	}
 	group := &Group{Owner: t.owner, AppPassword: t.appPassword, AdminPassword: t.rootPassword}
+	if o.Archive {
+		if group.Archive = filepath.Join(dir, "wal.archive"); strings.ContainsAny(dir, "'\"`$%\\\n") { // no member's name has a dot
+			return nil, fmt.Errorf("directory %q: must have no quotes, backslashes, $ or %% if the group has an archive", dir)
+		}
+		if err := os.MkdirAll(group.Archive, 0o755); err != nil {
+			return nil, err
+		}
+	}
 	for i, name := range o.Members {
 		home := filepath.Join(dir, name)
 		data := filepath.Join(home, "data")
@@ -176,6 +195,9 @@ func (t *Template) Create(o Options) (*Group, error) {
 			Command: []string{filepath.Join(t.bin, "postgres"), "-D", data, "-p", port},
 		}
 		files := map[string]string{"password": t.rolePassword + "\n"}
+		if o.Archive {
+			files["data/postgresql.conf"] = settings + fmt.Sprintf(archiveSettings, group.Archive)
+		}
 		if i > 0 {
 			_, primary, _ := net.SplitHostPort(cmp.Or(o.PrimaryAt, addresses[0]))
 			files["data/standby.signal"] = ""
