@@ -42,7 +42,12 @@ func TestKeepersWithEtcd(t *testing.T) {
 		members[name] = k.member
 	}
 	for _, o := range allOrders {
-		for name, m := range members {
+		names := []string{"a", "b"}
+		if o.Member == "b" { // the other member waits until the target is open
+			names = []string{"b", "a"}
+		}
+		for _, name := range names {
+			m := members[name]
 			eventually(t, fmt.Sprint(name, " obeys ", marked(o)), func() error {
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 				defer cancel()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -75,7 +76,8 @@ func (d *databases) connect(ctx context.Context, at server) (*pgx.Conn, error) {
 		return nil, fmt.Errorf("patroni.database.%w", err)
 	}
 	config.Host, config.Port, config.User, config.Database = host, uint16(port), d.cfg.User, cmp.Or(d.cfg.Name, "postgres")
-	config.RuntimeParams = map[string]string{"application_name": "pentad", "search_path": "pg_catalog"}
+	// pg_walinspect prints commit times in the session's time zone.
+	config.RuntimeParams = map[string]string{"application_name": "pentad", "search_path": "pg_catalog", "timezone": "UTC"}
 	if d.tls != nil {
 		config.TLSConfig = d.tls.Clone()
 		config.TLSConfig.ServerName = host
@@ -96,6 +98,8 @@ type state struct {
 	position fence.Position
 	// streaming says that the server receives the log. stands says that it has no source, and has replayed all it has.
 	streaming, stands bool
+	// started is when the server was started.
+	started time.Time
 }
 
 // stateQuery finds the end of the replay by the wait event of the startup process, which waits there only when it has no more log.
@@ -105,10 +109,11 @@ SELECT NOT pg_is_in_recovery(),
 	CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0',
 	EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'),
 	strpos(current_setting('primary_conninfo'), 'host=' || $1) > 0 AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND EXISTS (
-		SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval')`
+		SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'),
+	pg_postmaster_start_time()`
 
 func (d *databases) state(ctx context.Context, at server) (s state, err error) {
-	err = d.query(ctx, at, stateQuery, []any{nowhere.Host}, &s.open, &s.position.Epoch, &s.position.Index, &s.streaming, &s.stands)
+	err = d.query(ctx, at, stateQuery, []any{nowhere.Host}, &s.open, &s.position.Epoch, &s.position.Index, &s.streaming, &s.stands, &s.started)
 	return s, err
 }
 

@@ -25,9 +25,11 @@ var errPaused = errors.New("the Patroni cluster is paused: run patronictl resume
 
 // Driver is the fence.Database for one Patroni cluster.
 type Driver struct {
-	api    *api
-	db     *databases
-	broken breakage
+	api *api
+	db  *databases
+	// unproved is set while Follow has seen no loss, but has no proof yet. Only steps use it.
+	unproved departure
+	broken   breakage
 }
 
 // breakage is a set of rules that a test breaks on purpose.

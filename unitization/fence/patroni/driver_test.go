@@ -67,8 +67,8 @@ func TestAPlannedMoveLosesNothingAndAnAbortOpensThePrimaryAgain(t *testing.T) {
 	a.obey(fence.Unfence, "b", 6, none)
 	must(t, b.write(3))
 	a.wantWrites("1 2 3")
-	if losses := slices.Concat(a.losses, b.losses); len(losses) > 0 {
-		t.Errorf("got the losses %+v, want none", losses)
+	if want := []fence.Loss{{}, {Token: 4}}; !slices.Equal(a.losses, want) || len(b.losses) > 0 {
+		t.Errorf("got the losses %+v and %+v, want an empty one each time that a has followed b", a.losses, b.losses)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -36,16 +35,28 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 			return err
 		}
 		// Only the token proves that the copying works. A cluster that has diverged on the same timeline may stream, but never gets it.
-		if v.state.streaming && v.state.position.Epoch >= step.Order.Token {
-			return nil
+		if !v.state.streaming || v.state.position.Epoch < step.Order.Token {
+			return errors.Join(v.unknown, fmt.Errorf("the cluster doesn't follow %s yet: if Patroni's log shows no rewind, the cluster "+
+				"needs a new copy from %s (docs/guides/connect/stores/patroni.md)", target.Name, target.Address))
 		}
-		return errors.Join(v.unknown, fmt.Errorf("the cluster doesn't follow %s yet: if Patroni's log shows no rewind, the cluster "+
-			"needs a new copy from %s (docs/guides/connect/stores/patroni.md)", target.Name, target.Address))
+		// A rewind needs a restart. So a server that has replayed the token without one had only a beginning of the primary's log.
+		if u := d.unproved; u.token == step.Order.Token && u.leader == v.leader && u.state.started.Equal(v.state.started) {
+			return step.Lost(fence.Loss{Token: u.state.position.Epoch})
+		}
+		return nil
 	})
+}
+
+// departure is the leader of a fenced cluster, just before it got a new source under a token.
+type departure struct {
+	token  uint64
+	leader server
+	state  state
 }
 
 // leave waits until the target is open, stops the copying from the old source, and stores what the cluster will lose.
 func (d *Driver) leave(ctx context.Context, step fence.Step, target fence.Member) error {
+	d.unproved = departure{}
 	err := d.await(ctx, step, "wait for the primary", func(view) error {
 		s, err := d.db.state(ctx, serverAt(target))
 		if err == nil && (!s.open || s.position.Epoch != step.Order.Token) {
@@ -66,56 +77,15 @@ func (d *Driver) leave(ctx context.Context, step fence.Step, target fence.Member
 	}
 	loss, err := d.loss(ctx, v, serverAt(target))
 	switch {
-	case err != nil || loss == nil:
+	case err != nil:
 		return err
-	case !step.MayDiscard:
+	case loss == nil:
+		if v.state.position.Epoch < step.Order.Token {
+			d.unproved = departure{step.Order.Token, v.leader, v.state}
+		}
+		return nil
+	case !step.MayDiscard && (loss.Bytes > 0 || loss.Uncounted != ""):
 		return fmt.Errorf("this cluster has writes that %s lacks, and no switchover has decided to discard them: check spec.primary of the Store", target.Name)
 	}
 	return step.Lost(*loss)
-}
-
-// forkQuery finds where the primary's history has left the history of a token. It also says whether the primary knows that token.
-const forkQuery = `
-SELECT $1::numeric = 0 OR EXISTS (SELECT FROM pentad.patroni WHERE token = $1),
-	EXISTS (SELECT FROM pentad.patroni WHERE token > $1),
-	(SELECT forked - '0/0' FROM pentad.patroni WHERE token > $1 ORDER BY token LIMIT 1),
-	pg_current_wal_lsn() - '0/0'`
-
-// countQuery counts the commits between two positions of the log. It needs the extension pg_walinspect in the schema pentad.
-const countQuery = `
-SELECT count(*), min(at), max(at) FROM (
-	SELECT substring(description FROM '\d{4}-\d\d-\d\d [^;]+')::timestamptz AS at
-	FROM pentad.pg_get_wal_records_info('0/0'::pg_lsn + $1::numeric, '0/0'::pg_lsn + $2::numeric)
-	WHERE resource_manager = 'Transaction' AND record_type IN ('COMMIT', 'COMMIT_PREPARED')) commits`
-
-// loss returns the writes of a fenced cluster that the primary lacks, or nil if there are none.
-func (d *Driver) loss(ctx context.Context, v view, primary server) (*fence.Loss, error) {
-	var known, moved bool
-	var fork *uint64
-	var end uint64
-	own := v.state.position
-	if err := d.db.query(ctx, primary, forkQuery, []any{own.Epoch}, &known, &moved, &fork, &end); err != nil {
-		return nil, err
-	}
-	loss := &fence.Loss{Token: own.Epoch}
-	switch {
-	case known && !moved && own.Index <= end, known && fork != nil && own.Index <= *fork:
-		return nil, nil
-	case !known || fork == nil:
-		loss.Uncounted = "the primary doesn't know where its history has left this member's history"
-		return loss, nil
-	}
-	loss.Bytes = own.Index - *fork
-	var first, last *time.Time
-	switch err := d.db.query(ctx, v.leader, countQuery, []any{*fork, own.Index}, &loss.Transactions, &first, &last); {
-	case ctx.Err() != nil:
-		return nil, ctx.Err()
-	case refused(err):
-		loss.Uncounted = "the schema pentad doesn't have the extension pg_walinspect, or the driver's role may not use it"
-	case err != nil:
-		loss.Uncounted = err.Error()
-	case first != nil && last != nil:
-		loss.First, loss.Last = *first, *last
-	}
-	return loss, nil
 }

@@ -55,6 +55,8 @@ type member struct {
 	id                             uint64
 	driver                         *Driver
 	kill                           func()
+	// losses are the losses that the driver has stored.
+	losses []fence.Loss
 }
 
 // startCluster starts one member for each letter of names.
@@ -184,7 +186,10 @@ func (c *cluster) step(m *member, order fence.Order) fence.Step {
 	for _, m := range c.members {
 		task.Members = append(task.Members, fence.Member{Name: m.name, Address: m.client})
 	}
-	return fence.Step{Task: task, Doing: func(string, string) {}}
+	return fence.Step{Task: task, Doing: func(string, string) {}, Lost: func(loss fence.Loss) error {
+		m.losses = append(m.losses, loss)
+		return nil
+	}}
 }
 
 // call calls the driver once, as a keeper does.

@@ -5,9 +5,17 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"pentad.dev/pentad/process/planted"
 	"pentad.dev/pentad/unitization/fence"
+)
+
+const (
+	// openingWithin limits the wait for the primary's keeper. The step then reports what it waits for, and the keeper repeats it.
+	openingWithin = 10 * time.Second
+	// pollEvery is the time between two reads of the key during that wait.
+	pollEvery = 25 * time.Millisecond
 )
 
 // Driver is the fence.Database for one member of an etcd cluster.
@@ -145,15 +153,45 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 }
 
 // Follow closes the store if an earlier order has opened it for this member. etcd does all copying itself, and discards nothing.
+//
+// Only the target's keeper writes the target's name into the key. So when this member reads that name, both members share one log, and the
+// target lacks nothing. A member that was split off, for example by --force-new-cluster, never reads it.
 func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
-	e, err := d.readFor(ctx, step.Order.Token)
+	order := step.Order
+	e, err := d.readFor(ctx, order.Token)
 	if err == nil && e.Member == d.member {
 		e, err = d.shut(ctx, step)
 	}
-	if err == nil && e.openedUnder(step.Order.Token) {
-		return d.checkNamed(e, step.Order.Member)
+	if err == nil && order.Action != fence.Promote && order.Token > 0 {
+		e, err = d.awaitOpening(ctx, step)
 	}
-	return err
+	if err != nil || !e.openedUnder(order.Token) {
+		return err
+	}
+	if err := d.checkNamed(e, order.Member); err != nil {
+		return err
+	}
+	return step.Lost(fence.Loss{})
+}
+
+// awaitOpening returns the key when a keeper has begun to open the store under the step's token.
+func (d *Driver) awaitOpening(ctx context.Context, step fence.Step) (entry, error) {
+	for deadline := time.Now().Add(openingWithin); ; {
+		e, err := d.readFor(ctx, step.Order.Token)
+		if err != nil || e.openedUnder(step.Order.Token) {
+			return e, err
+		}
+		if time.Now().After(deadline) {
+			return e, fmt.Errorf("%s has not opened the key %q in this member's cluster: check its keeper, and that all keepers use one etcd cluster and one key",
+				step.Order.Member, d.key)
+		}
+		step.Doing("wait for the primary", "")
+		select {
+		case <-ctx.Done():
+			return e, context.Cause(ctx)
+		case <-time.After(pollEvery):
+		}
+	}
 }
 
 // Pause returns false, because etcd's log has no times.

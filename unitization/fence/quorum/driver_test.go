@@ -138,6 +138,9 @@ func TestAPlannedMoveStopsTheWritersAndLosesNothing(t *testing.T) {
 	c.order(fence.Order{Action: fence.Open, Member: "b", Token: 4}, c.members...)
 	load.check(t, app, position)
 	c.wantOpen(b, a, third)
+	if len(a.losses) == 0 || a.losses[len(a.losses)-1] != (fence.Loss{}) {
+		t.Errorf("the old primary reports the losses %+v, want an empty one", a.losses)
+	}
 
 	// An abort follows, and the keeper repeats its order.
 	c.fenceAt(5, c.members...)

@@ -104,10 +104,11 @@ func TestKeepersMoveTheStoreAwayFromAMemberThatIsCutOff(t *testing.T) {
 	order.Action, order.Token, order.Step, order.Position = fence.Promote, 3, 3, fence.Position{}
 	agent.obey(order, c, b)
 	order.Action, order.Token, order.Step = fence.Open, 4, 4
-	if state := agent.obey(order, c, b); !state.Open || !state.Primary || !etcd.Writes(b) {
+	if state := agent.obey(order, b); !state.Open || !state.Primary || !etcd.Writes(b) {
 		t.Errorf("the new primary reports %+v, or the application can't write", state)
 	}
 
+	agent.obey(order, c)
 	etcd.Heal()
 	if state := agent.obey(order, a); state.Open || state.Token != 4 {
 		t.Errorf("the old primary reports %+v, want it to be closed under the token 4", state)
