@@ -144,7 +144,7 @@ func (k *keeper) signed(ctx context.Context, nonce []byte) (*signedTask, error) 
 	if last != nil && last.Revision >= intent.at.Seq {
 		return last, nil
 	}
-	request := &keeperpb.SignRequest{Store: m.store, Member: m.spec.Center, Nonce: nonce, Revision: intent.at.Seq}
+	request := &keeperpb.SignRequest{Store: m.store, Member: m.spec.Center, Nonce: nonce, Revision: intent.at.Seq, Level: k.client.Level()}
 	task, err := k.signer.sign(ctx, request, *order, refusals)
 
 	m.mu.Lock()

@@ -116,7 +116,7 @@ func (s *taskSigning) contentFrom(ctx context.Context, revision uint64, cluster 
 	}
 	view := s.machine.View()
 	task, err := taskIn(view, cluster, request.GetStore(), request.GetMember())
-	return link.Content{Task: task, Nonce: request.GetNonce(), Revision: view.Revision()}, err
+	return link.Content{Task: link.ForLevel(task, request.GetLevel()), Nonce: request.GetNonce(), Revision: view.Revision()}, err
 }
 
 // taskIn returns the task of a member, if the agent of the cluster drives it.
@@ -131,7 +131,11 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 	case owned.Order == nil && owned.Restored:
 		return fence.Task{}, status.Errorf(codes.FailedPrecondition, "store %s has no order yet, because the estate was restored from a backup", store)
 	}
-	return taskOf(declared, owned, member), nil
+	task := taskOf(declared, owned, member)
+	if by := view.Ownership().Switchovers[task.Order.Switchover]; by != nil && by.UID == task.Order.UID {
+		task.Planned = by.Mode == switchover.Planned
+	}
+	return task, nil
 }
 
 // taskActions translates the actions of the ownership state.

@@ -87,6 +87,17 @@ func TestASwitchoverReachesKeepersAsSignedTasks(t *testing.T) {
 		}
 	})
 
+	t.Run("only a keeper that states its level learns that the move was planned", func(t *testing.T) {
+		if !db["sh-a"].last().Planned {
+			t.Errorf("got %+v, want a planned task", db["sh-a"].last())
+		}
+		signed, err := k.signAs(agent, 0, "hz-a", nonce, 0)
+		check(t, err)
+		if got, err := link.Read(signed); err != nil || got.Task.Planned || got.Task.Order.Switchover != "out" {
+			t.Errorf("without a level: got %+v and %v, want the order of the switchover and no later field", got.Task, err)
+		}
+	})
+
 	t.Run("the agent's key can't reopen the old primary", func(t *testing.T) {
 		content, err := link.Read(standing)
 		check(t, err)

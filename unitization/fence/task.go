@@ -1,6 +1,9 @@
 package fence
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Member is one copy of a store, as the other members and applications reach it.
 type Member struct {
@@ -28,6 +31,10 @@ type Task struct {
 	// Planned says that the order is known to come from a Planned switchover or a Drill. A step may then refuse what only a Disaster justifies.
 	// It is false in a Disaster, and also if a server or an agent of an earlier release passed the order on.
 	Planned bool `json:"planned,omitempty"`
+	// Maintenance is the start of the member's maintenance, in whole seconds, or zero. The keeper then calls only the steps that keep the store
+	// safe, or that an administrator requests. Urgent says that a Disaster needs the order in spite of the maintenance. Drivers can ignore both.
+	Maintenance time.Time `json:"maintenance,omitzero"`
+	Urgent      bool      `json:"urgent,omitempty"`
 }
 
 // Action returns what the member must do.

@@ -96,7 +96,9 @@ type SignRequest struct {
 	// nonce is the random value of the keeper's process.
 	Nonce []byte `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"`
 	// revision is the revision of the intent that the agent has seen. The server waits briefly until it has that revision too.
-	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// level is the highest level of a Task that both the keeper and the agent can read. 0 means 4. Level 5.
+	Level         uint32 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -155,6 +157,13 @@ func (x *SignRequest) GetNonce() []byte {
 func (x *SignRequest) GetRevision() uint64 {
 	if x != nil {
 		return x.Revision
+	}
+	return 0
+}
+
+func (x *SignRequest) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -223,7 +232,8 @@ func (x *SignedTask) GetChain() [][]byte {
 	return nil
 }
 
-// Task is what one member must do. A keeper refuses a Task with fields that it doesn't know, because they may restrict the order.
+// Task is what one member must do. A keeper refuses a Task with fields that it doesn't know, because they may restrict the order. So a server
+// sets a field above level 4 only if SignRequest.level allows it.
 type Task struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// nonce is the random value of the keeper's process.
@@ -246,8 +256,14 @@ type Task struct {
 	Members          []*Member `protobuf:"bytes,13,rep,name=members,proto3" json:"members,omitempty"`
 	Acknowledgements uint32    `protobuf:"varint,14,opt,name=acknowledgements,proto3" json:"acknowledgements,omitempty"`
 	HoldsPermit      bool      `protobuf:"varint,15,opt,name=holds_permit,json=holdsPermit,proto3" json:"holds_permit,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// planned says that a Planned switchover or a Drill gave the order. Level 5.
+	Planned bool `protobuf:"varint,16,opt,name=planned,proto3" json:"planned,omitempty"`
+	// maintenance_unix is the start of the member's maintenance in seconds, or 0. Level 5.
+	MaintenanceUnix int64 `protobuf:"varint,17,opt,name=maintenance_unix,json=maintenanceUnix,proto3" json:"maintenance_unix,omitempty"`
+	// urgent says that a Disaster needs the order although the member is in maintenance. Level 5.
+	Urgent        bool `protobuf:"varint,18,opt,name=urgent,proto3" json:"urgent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
@@ -381,6 +397,27 @@ func (x *Task) GetAcknowledgements() uint32 {
 func (x *Task) GetHoldsPermit() bool {
 	if x != nil {
 		return x.HoldsPermit
+	}
+	return false
+}
+
+func (x *Task) GetPlanned() bool {
+	if x != nil {
+		return x.Planned
+	}
+	return false
+}
+
+func (x *Task) GetMaintenanceUnix() int64 {
+	if x != nil {
+		return x.MaintenanceUnix
+	}
+	return 0
+}
+
+func (x *Task) GetUrgent() bool {
+	if x != nil {
+		return x.Urgent
 	}
 	return false
 }
@@ -589,10 +626,12 @@ type Answer struct {
 	// nonce is the random value that the keeper drew at its start. Every answer has it.
 	Nonce []byte `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"`
 	// token, position, open and primary are the member's state. They are set only if the outcome is DONE.
-	Token         uint64    `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`
-	Position      *Position `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
-	Open          bool      `protobuf:"varint,6,opt,name=open,proto3" json:"open,omitempty"`
-	Primary       bool      `protobuf:"varint,7,opt,name=primary,proto3" json:"primary,omitempty"`
+	Token    uint64    `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`
+	Position *Position `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
+	Open     bool      `protobuf:"varint,6,opt,name=open,proto3" json:"open,omitempty"`
+	Primary  bool      `protobuf:"varint,7,opt,name=primary,proto3" json:"primary,omitempty"`
+	// level is the highest level of a Task that the keeper can read. Every answer has it. 0 means 4. Level 5.
+	Level         uint32 `protobuf:"varint,8,opt,name=level,proto3" json:"level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -676,6 +715,13 @@ func (x *Answer) GetPrimary() bool {
 	return false
 }
 
+func (x *Answer) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
 type FindingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -722,8 +768,10 @@ type FindingsResponse struct {
 	// received_unix_us and sent_unix_us are the keeper's clock at the start and at the end of the call.
 	ReceivedUnixUs int64 `protobuf:"varint,4,opt,name=received_unix_us,json=receivedUnixUs,proto3" json:"received_unix_us,omitempty"`
 	SentUnixUs     int64 `protobuf:"varint,5,opt,name=sent_unix_us,json=sentUnixUs,proto3" json:"sent_unix_us,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// level is the same as in Answer. Level 5.
+	Level         uint32 `protobuf:"varint,6,opt,name=level,proto3" json:"level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FindingsResponse) Reset() {
@@ -787,6 +835,13 @@ func (x *FindingsResponse) GetReceivedUnixUs() int64 {
 func (x *FindingsResponse) GetSentUnixUs() int64 {
 	if x != nil {
 		return x.SentUnixUs
+	}
+	return 0
+}
+
+func (x *FindingsResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -885,17 +940,18 @@ var File_unitization_keeper_keeperpb_keeper_proto protoreflect.FileDescriptor
 
 const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\n" +
-	"(unitization/keeper/keeperpb/keeper.proto\x12\x10pentad.keeper.v1\"m\n" +
+	"(unitization/keeper/keeperpb/keeper.proto\x12\x10pentad.keeper.v1\"\x83\x01\n" +
 	"\vSignRequest\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"T\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x14\n" +
+	"\x05level\x18\x05 \x01(\rR\x05level\"T\n" +
 	"\n" +
 	"SignedTask\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\tsignature\x18\x02 \x01(\fR\tsignature\x12\x14\n" +
-	"\x05chain\x18\x03 \x03(\fR\x05chain\"\xd6\x03\n" +
+	"\x05chain\x18\x03 \x03(\fR\x05chain\"\xb3\x04\n" +
 	"\x04Task\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +
@@ -914,7 +970,10 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\x06driver\x18\f \x01(\tR\x06driver\x122\n" +
 	"\amembers\x18\r \x03(\v2\x18.pentad.keeper.v1.MemberR\amembers\x12*\n" +
 	"\x10acknowledgements\x18\x0e \x01(\rR\x10acknowledgements\x12!\n" +
-	"\fholds_permit\x18\x0f \x01(\bR\vholdsPermit\"6\n" +
+	"\fholds_permit\x18\x0f \x01(\bR\vholdsPermit\x12\x18\n" +
+	"\aplanned\x18\x10 \x01(\bR\aplanned\x12)\n" +
+	"\x10maintenance_unix\x18\x11 \x01(\x03R\x0fmaintenanceUnix\x12\x16\n" +
+	"\x06urgent\x18\x12 \x01(\bR\x06urgent\"6\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"6\n" +
@@ -924,7 +983,7 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\fCarryRequest\x120\n" +
 	"\x04task\x18\x01 \x01(\v2\x1c.pentad.keeper.v1.SignedTaskR\x04task\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\rR\x06waitMs\"\x0f\n" +
-	"\rStatusRequest\"\xe7\x01\n" +
+	"\rStatusRequest\"\xfd\x01\n" +
 	"\x06Answer\x123\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x19.pentad.keeper.v1.OutcomeR\aoutcome\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -932,15 +991,17 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\x126\n" +
 	"\bposition\x18\x05 \x01(\v2\x1a.pentad.keeper.v1.PositionR\bposition\x12\x12\n" +
 	"\x04open\x18\x06 \x01(\bR\x04open\x12\x18\n" +
-	"\aprimary\x18\a \x01(\bR\aprimary\"\x11\n" +
-	"\x0fFindingsRequest\"\xa4\x01\n" +
+	"\aprimary\x18\a \x01(\bR\aprimary\x12\x14\n" +
+	"\x05level\x18\b \x01(\rR\x05level\"\x11\n" +
+	"\x0fFindingsRequest\"\xba\x01\n" +
 	"\x10FindingsResponse\x12\x1a\n" +
 	"\bfindings\x18\x01 \x01(\fR\bfindings\x12\x14\n" +
 	"\x05doing\x18\x02 \x01(\tR\x05doing\x12\x12\n" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12(\n" +
 	"\x10received_unix_us\x18\x04 \x01(\x03R\x0ereceivedUnixUs\x12 \n" +
 	"\fsent_unix_us\x18\x05 \x01(\x03R\n" +
-	"sentUnixUs\"\r\n" +
+	"sentUnixUs\x12\x14\n" +
+	"\x05level\x18\x06 \x01(\rR\x05level\"\r\n" +
 	"\vRoleRequest\"8\n" +
 	"\fRoleResponse\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\bR\x04open\x12\x14\n" +

@@ -47,6 +47,7 @@ type Client struct {
 	conn    *grpc.ClientConn
 	keeper  keeperpb.KeeperClient
 	nonce   atomic.Pointer[[]byte]
+	level   atomic.Uint32
 }
 
 // Dial returns a Client, which connects when it is first used.
@@ -88,6 +89,9 @@ func (c *Client) Nonce() []byte {
 	return nil
 }
 
+// Level returns the highest level of a Task that both the keeper and this process can read, according to the answer that Nonce is from.
+func (c *Client) Level() uint32 { return min(c.level.Load(), Level) }
+
 // FetchNonce asks the keeper for its nonce, unless it is known. The keeper answers also if its database hangs.
 func (c *Client) FetchNonce(ctx context.Context) (nonce []byte, err error) {
 	if c.Nonce() == nil {
@@ -127,6 +131,7 @@ func (c *Client) state(a *keeperpb.Answer, err error) (fence.State, error) {
 	if len(nonce) != NonceSize {
 		return fence.State{}, fmt.Errorf("%w: the keeper's nonce has %d bytes, but must have %d", fence.ErrGarbage, len(nonce), NonceSize)
 	}
+	c.level.Store(a.GetLevel())
 	c.nonce.Store(&nonce)
 	if a.GetOutcome() == keeperpb.Outcome_OUTCOME_DONE {
 		return fence.State{Token: a.GetToken(), Position: decodePosition(a.GetPosition()), Open: a.GetOpen(), Primary: a.GetPrimary()}, nil
@@ -155,6 +160,8 @@ type Findings struct {
 	Doing string
 	// Open says that the member accepts writes.
 	Open bool
+	// Level is the highest level of a Task that the keeper can read. It is 0 for a keeper of level 4.
+	Level uint32
 	// ClockAhead is how far the keeper's clock is ahead of the caller's. It may be wrong by half of RoundTrip.
 	ClockAhead time.Duration
 	// RoundTrip is the time of the call, without the time that it spent in the keeper.
@@ -170,7 +177,7 @@ func (c *Client) Findings(ctx context.Context) (Findings, error) {
 	}
 	// The offset is computed as in NTP (RFC 5905, section 8).
 	received, sent := time.UnixMicro(r.GetReceivedUnixUs()), time.UnixMicro(r.GetSentUnixUs())
-	f := Findings{Doing: shorten(r.GetDoing()), Open: r.GetOpen(), RoundTrip: max(time.Since(began)-sent.Sub(received), 0)}
+	f := Findings{Doing: shorten(r.GetDoing()), Open: r.GetOpen(), Level: r.GetLevel(), RoundTrip: max(time.Since(began)-sent.Sub(received), 0)}
 	f.ClockAhead = received.Sub(began) - f.RoundTrip/2
 	if err := json.Unmarshal(r.GetFindings(), &f.Findings); err != nil {
 		return Findings{}, fmt.Errorf("%w: the keeper's findings: %w", fence.ErrGarbage, err)

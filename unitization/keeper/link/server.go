@@ -124,11 +124,11 @@ var outcomes = []struct {
 func (s *service) answer(state fence.State, err error) *keeperpb.Answer {
 	if err == nil {
 		return &keeperpb.Answer{
-			Outcome: keeperpb.Outcome_OUTCOME_DONE, Nonce: s.gate.nonce,
+			Outcome: keeperpb.Outcome_OUTCOME_DONE, Nonce: s.gate.nonce, Level: Level,
 			Token: state.Token, Position: encodePosition(state.Position), Open: state.Open, Primary: state.Primary,
 		}
 	}
-	a := &keeperpb.Answer{Outcome: keeperpb.Outcome_OUTCOME_FAILED, Nonce: s.gate.nonce, Detail: shorten(err.Error())}
+	a := &keeperpb.Answer{Outcome: keeperpb.Outcome_OUTCOME_FAILED, Nonce: s.gate.nonce, Level: Level, Detail: shorten(err.Error())}
 	for _, known := range outcomes {
 		if errors.Is(err, known.err) {
 			a.Outcome = known.outcome
@@ -160,6 +160,7 @@ func (s *service) Findings(ctx context.Context, _ *keeperpb.FindingsRequest) (*k
 	role, _ := s.keeper.Role()
 	return &keeperpb.FindingsResponse{
 		Findings: data, Doing: shorten(s.keeper.Doing()), Open: role.Open, ReceivedUnixUs: received.UnixMicro(), SentUnixUs: time.Now().UnixMicro(),
+		Level: Level,
 	}, nil
 }
 

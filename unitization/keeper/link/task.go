@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"regexp"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,11 +18,24 @@ import (
 // NonceSize is the length of the random value that a keeper draws at its start, in bytes.
 const NonceSize = 32
 
+// Level is the highest level of a Task that this build can read. Keepers and agents of level 4 state no level.
+const Level = 5
+
+// ForLevel returns a Task without the fields that a keeper or an agent of that level would refuse.
+func ForLevel(t fence.Task, level uint32) fence.Task {
+	if level < 5 {
+		t.Planned, t.Maintenance, t.Urgent = false, time.Time{}, false
+	}
+	return t
+}
+
 // The limits of a Task.
 const (
 	maxTaskBytes = 8 << 10
 	maxMembers   = 9
 	maxText      = 300
+	// lastSecond is the end of the year 9999. JSON can't express a later time.
+	lastSecond = 253402300799
 )
 
 // Drivers write names and addresses into commands and settings, so both may contain only harmless characters.
@@ -68,6 +82,8 @@ func (c Content) validate() error {
 		return fmt.Errorf("target: %.80q must be one of the members", o.Member)
 	case t.Acknowledgements < 0 || t.Acknowledgements >= len(t.Members):
 		return fmt.Errorf("acknowledgements: %d must be 0 to %d", t.Acknowledgements, len(t.Members)-1)
+	case !t.Maintenance.IsZero() && (t.Maintenance.Unix() <= 0 || t.Maintenance.Unix() > lastSecond):
+		return fmt.Errorf("maintenance: %s must be in the years 1970 to 9999", t.Maintenance)
 	}
 	for i, m := range t.Members {
 		if !label.MatchString(m.Name) || i > 0 && m.Name <= t.Members[i-1].Name {
@@ -89,7 +105,10 @@ func (c Content) encode() ([]byte, error) {
 	message := &keeperpb.Task{
 		Nonce: c.Nonce, Revision: c.Revision, Store: o.Store, Self: t.Self, Action: o.Action.String(), Target: o.Member, Token: o.Token,
 		Switchover: o.Switchover, SwitchoverUid: o.UID, Step: uint32(o.Step), Position: encodePosition(o.Position),
-		Driver: t.Driver, Acknowledgements: uint32(t.Acknowledgements), HoldsPermit: t.HoldsPermit,
+		Driver: t.Driver, Acknowledgements: uint32(t.Acknowledgements), HoldsPermit: t.HoldsPermit, Planned: t.Planned, Urgent: t.Urgent,
+	}
+	if !t.Maintenance.IsZero() {
+		message.MaintenanceUnix = t.Maintenance.Unix()
 	}
 	for _, m := range t.Members {
 		message.Members = append(message.Members, &keeperpb.Member{Name: m.Name, Address: m.Address})
@@ -118,7 +137,11 @@ func Read(signed *keeperpb.SignedTask) (Content, error) {
 			UID: m.GetSwitchoverUid(), Step: int(m.GetStep()), Position: decodePosition(m.GetPosition()),
 		},
 		Self: m.GetSelf(), Driver: m.GetDriver(), Acknowledgements: int(m.GetAcknowledgements()), HoldsPermit: m.GetHoldsPermit(),
+		Planned: m.GetPlanned(), Urgent: m.GetUrgent(),
 	}}
+	if since := m.GetMaintenanceUnix(); since != 0 {
+		c.Task.Maintenance = time.Unix(since, 0).UTC()
+	}
 	for _, member := range m.GetMembers() {
 		c.Task.Members = append(c.Task.Members, fence.Member{Name: member.GetName(), Address: member.GetAddress()})
 	}

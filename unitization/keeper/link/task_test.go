@@ -3,8 +3,10 @@ package link
 import (
 	"bytes"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -77,4 +79,40 @@ func TestADamagedTaskIsRefusedOrHasOneEncoding(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	f.Add(encodedSample(f))
 	f.Fuzz(hasOneEncoding)
+}
+
+// A keeper or an agent of level 4 knows the fields 1 to 15, and refuses a task with any other.
+func TestATaskHasOnlyTheFieldsOfItsLevel(t *testing.T) {
+	whole := sampleContent()
+	whole.Task.Planned, whole.Task.Maintenance, whole.Task.Urgent = true, time.Unix(1800000000, 0).UTC(), true
+	fields := new(keeperpb.Task).ProtoReflect().Descriptor().Fields().Len()
+	for level, want := range map[uint32]int{0: 15, 4: 15, Level: fields, Level + 1: fields} {
+		c := whole
+		c.Task = ForLevel(c.Task, level)
+		data, err := c.encode()
+		check(t, err)
+		if got, err := Read(&keeperpb.SignedTask{Task: data}); err != nil || !reflect.DeepEqual(got, c) {
+			t.Errorf("level %d: got %+v and %v, want %+v", level, got, err, c)
+		}
+		var last protowire.Number
+		for n := 0; len(data) > 0; data = data[n:] {
+			last, _, n = protowire.ConsumeField(data)
+		}
+		if int(last) != want {
+			t.Errorf("level %d: the last field is %d, want %d", level, last, want)
+		}
+	}
+}
+
+func TestAClientAsksForTheLevelThatBothSidesKnow(t *testing.T) {
+	c := newRig(t, breakage{}).agent
+	if got := c.Level(); got != Level {
+		t.Errorf("got level %d, want %d", got, Level)
+	}
+	for stated, want := range map[uint32]uint32{0: 0, Level + 1: Level} { // the keeper was replaced by an older or a newer one
+		_, _ = c.state(&keeperpb.Answer{Outcome: keeperpb.Outcome_OUTCOME_REFUSED, Nonce: make([]byte, NonceSize), Level: stated}, nil)
+		if got := c.Level(); got != want {
+			t.Errorf("the keeper states level %d: got %d, want %d", stated, got, want)
+		}
+	}
 }
