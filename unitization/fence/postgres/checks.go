@@ -16,7 +16,6 @@ import (
 const (
 	checkNameMembers = "members"
 	checkNameRestart = "restart"
-	checkNameSlots   = "slots"
 )
 
 // The limits of the checks.
@@ -32,9 +31,15 @@ const (
 
 // facts is the result of factsSQL.
 type facts struct {
-	Open, Paused bool
-	ToReplay     uint64
-	Settings     map[string]string
+	Open, RefusesReads bool
+	Replay             replay
+	Connections        connections
+	// Databases has the names of all databases, by their oid.
+	Databases map[string]string
+	// Raised comes from the notes.
+	Raised   string
+	ToReplay uint64
+	Settings map[string]string
 	// Fixed has the parameters that the driver must change, but that the server's command sets.
 	Fixed []string
 	// Relaxed has the roles and databases that lower synchronous_commit.
@@ -48,9 +53,8 @@ type facts struct {
 	// Voters is the number of connected standbys that may acknowledge commits.
 	Voters int
 	// Sender is "host port" of the server that a standby streams from.
-	Sender                  string
-	LogicalSlots, IdleSlots []string
-	Tablespaces             int
+	Sender      string
+	Tablespaces int
 }
 
 type disk struct {
@@ -162,11 +166,9 @@ func checkSettings(f facts, version, tools string, errTools error) fence.Check {
 	if s["promote_trigger_file"] != "" {
 		v.red("promote_trigger_file is set, so a file can open a fenced member", "remove promote_trigger_file")
 	}
-	if delay := s["recovery_min_apply_delay"]; delay != "0" {
-		v.red("recovery_min_apply_delay is "+delay+" ms, and a fence would wait that long", "remove the delay, or take this standby out of the Store")
-	}
-	if senders, _ := strconv.Atoi(s["max_wal_senders"]); senders < 4 {
-		v.yellow(fmt.Sprintf("max_wal_senders is %d, and a copy alone needs 2", senders), "set max_wal_senders = 10, and restart")
+	if f.Raised != "" {
+		v.yellow("the server runs with "+f.Raised+", because its WAL requires that, but its configuration is lower",
+			"to lower a limit, restart the primary cleanly, and then the standbys; otherwise raise it in this member's configuration")
 	}
 	if s["wal_log_hints"] != "on" && s["data_checksums"] != "on" {
 		v.yellow("wal_log_hints and data checksums are off, so an old primary needs a whole copy instead of a rewind", "set wal_log_hints = on, and restart")
@@ -185,21 +187,10 @@ func checkSettings(f facts, version, tools string, errTools error) fence.Check {
 	return v.check(fence.CheckSettings, "an old primary can be rewound, and wal_keep_size is "+s["wal_keep_size"]+" MB")
 }
 
-func checkSlots(f facts) fence.Check {
-	var v verdict
-	if len(f.LogicalSlots) > 0 {
-		v.yellow("a new primary would not have the logical slots "+strings.Join(f.LogicalSlots, ", "), "plan to start their consumers anew after a switchover")
-	}
-	if len(f.IdleSlots) > 0 {
-		v.yellow("the unused slots "+strings.Join(f.IdleSlots, ", ")+" keep WAL until the disk is full", "members use no slots: drop them with pg_drop_replication_slot")
-	}
-	return v.check(checkNameSlots, "the member has no logical slot, and no unused one")
-}
-
 func checkSessions(f facts) fence.Check {
 	var v verdict
 	if !f.Open {
-		return v.check(fence.CheckSessions, fmt.Sprintf("a fence ends none of the %d sessions of a standby", f.Sessions))
+		return v.check(fence.CheckSessions, fmt.Sprintf("of the standby's %d sessions, a fence ends only those that hold up replay", f.Sessions))
 	}
 	finding := fmt.Sprintf("a fence would end %d sessions, %d of them in a transaction", f.Sessions, f.Transactions)
 	if f.Longest > longTransaction {
@@ -257,8 +248,8 @@ func checkRole(f facts, task fence.Task, primaryAnswers bool) fence.Check {
 	default:
 		v.yellow("the member doesn't stream from "+primary.Name+", which doesn't answer", "check the primary and the network")
 	}
-	if f.Paused {
-		v.red("the replay of WAL is paused", "run SELECT pg_wal_replay_resume() at this member")
+	if f.RefusesReads {
+		v.yellow("the member refuses the queries of applications, because it may have writes that the store has lost", "wait until it follows or opens")
 	}
 	return v.check(fence.CheckRole, fine)
 }

@@ -103,6 +103,10 @@ func (c client) Write(ctx context.Context, id int64) error {
 }
 
 func (c client) IDs(ctx context.Context) ([]int64, error) {
+	// The suite also reads at a member that has returned, and doesn't follow yet.
+	if _, err := c.conn.Exec(ctx, "SET default_transaction_isolation = 'read committed'"); err != nil {
+		return nil, err
+	}
 	rows, _ := c.conn.Query(ctx, "SELECT id FROM writes") // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[int64])
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -27,6 +28,8 @@ const (
 	peerLimit = 5 * time.Second
 	// maxIdle limits the idle connections to one server. One serves the step, and one serves Status or Inspect.
 	maxIdle = 2
+	// tooManyConnections is the SQLSTATE of a login for which the server has no room.
+	tooManyConnections = "53300"
 )
 
 // self stands for the driver's own member. Its address comes from postmaster.pid, so the driver reaches the server that uses its data folder.
@@ -64,14 +67,15 @@ func (d *Driver) writePassfile() error {
 	return process.ReplaceFile(d.passfile(), []byte(content), 0o600)
 }
 
-// conninfo returns libpq's connection string for another member. The keepalives end a connection to a member that has vanished.
+// conninfo returns libpq's connection string for another member. The keepalives end a connection to a member that has vanished. Only
+// pg_rewind and the synchronization of slots use its database.
 func (d *Driver) conninfo(member fence.Member, name string) (string, error) {
 	host, port, err := splitAddress(member.Address)
 	tls := d.config.TLS
 	// Without a path, libpq looks in $HOME, and gives TLS up if it may not. It accepts a path that doesn't exist.
 	const none = os.DevNull + "/none"
-	return keywords("host", host, "port", port, "user", d.config.role(), "passfile", d.passfile(), "application_name", name,
-		"sslmode", tls.mode(), "sslrootcert", cmp.Or(tls.CAFile, none), "sslcert", cmp.Or(tls.CertFile, none), "sslkey", tls.KeyFile) +
+	return keywords("host", host, "port", port, "user", d.config.role(), "dbname", d.config.database(), "passfile", d.passfile(),
+		"application_name", name, "sslmode", tls.mode(), "sslrootcert", cmp.Or(tls.CAFile, none), "sslcert", cmp.Or(tls.CertFile, none), "sslkey", tls.KeyFile) +
 		" connect_timeout=5 keepalives_idle=10 keepalives_interval=5 keepalives_count=3", err
 }
 
@@ -108,29 +112,42 @@ func (d *Driver) connectConfig(address string, own bool) (*pgx.ConnConfig, error
 	return config, nil
 }
 
-// with calls use with a connection to a member. If a connection from the pool turns out to be broken, it calls use again with another one.
-func (d *Driver) with(ctx context.Context, member fence.Member, use func(*pgx.Conn) error) error {
+// connect opens a connection to a member.
+//
+// If applications have used up max_connections, it connects as a WAL sender. Those have their own limit, max_wal_senders, and accept SQL in
+// the simple protocol: https://www.postgresql.org/docs/current/protocol-replication.html. That works in each version, and needs no grant.
+func (d *Driver) connect(ctx context.Context, member fence.Member) (*pgx.Conn, error) {
 	address := member.Address
 	if member == self {
-		lock, found := d.data.lockFile()
-		switch {
-		case d.site.Server.PID() == 0 || !found:
-			return errNotRunning
-		case lock.address == "":
-			return errors.New("the server doesn't listen on a TCP address, or not yet: listen_addresses must not be empty")
+		lock, _ := d.data.lockFile()
+		if address = lock.address; address == "" {
+			return nil, errors.New("the server doesn't listen on a TCP address, or not yet: listen_addresses must not be empty")
 		}
-		address = lock.address
+	}
+	config, err := d.connectConfig(address, member == self)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if sqlState(err) == tooManyConnections {
+		maps.Copy(config.RuntimeParams, map[string]string{"replication": "database", "standard_conforming_strings": "on", "client_encoding": "UTF8"})
+		config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
+		conn, err = pgx.ConnectConfig(ctx, config)
+	}
+	return conn, explain(err)
+}
+
+// with calls use with a connection to a member. If a connection from the pool turns out to be broken, it calls use again with another one.
+func (d *Driver) with(ctx context.Context, member fence.Member, use func(*pgx.Conn) error) (err error) {
+	if member == self && (d.site.Server.PID() == 0 || !d.data.has(lockName)) {
+		return errNotRunning
 	}
 	for {
 		conn := d.pool.take(member)
 		fresh := conn == nil
 		if fresh {
-			config, err := d.connectConfig(address, member == self)
-			if err != nil {
+			if conn, err = d.connect(ctx, member); err != nil {
 				return err
-			}
-			if conn, err = pgx.ConnectConfig(ctx, config); err != nil {
-				return explain(err)
 			}
 		}
 		err := use(conn)
@@ -214,6 +231,9 @@ func (p *pool) take(member fence.Member) *pgx.Conn {
 func (p *pool) put(member fence.Member, conn *pgx.Conn) {
 	p.mu.Lock()
 	keep := !conn.IsClosed() && len(p.idle[member]) < maxIdle
+	if conn.Config().RuntimeParams["replication"] != "" { // standbys and copies need the other WAL senders
+		keep = keep && member == self && len(p.idle[member]) == 0
+	}
 	if keep {
 		if p.idle == nil {
 			p.idle = map[fence.Member][]*pgx.Conn{}

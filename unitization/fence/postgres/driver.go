@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,6 +26,12 @@ type Driver struct {
 	notes   *notebook
 	pool    pool
 	faults  faults
+
+	unlogged unloggedMeter
+	// fencing is set while Fence restarts an open primary.
+	fencing atomic.Bool
+	// editing is held while postgresql.auto.conf changes, and tending while slots do. Inspect may change both beside a step.
+	editing, tending sync.Mutex
 
 	// mu guards the fields below.
 	mu sync.Mutex

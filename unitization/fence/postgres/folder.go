@@ -104,8 +104,9 @@ func (f dataFolder) keepReserve() error {
 // releaseReserve deletes the reserve. A failure shows in the writes that follow.
 func (f dataFolder) releaseReserve() { _ = os.Remove(f.path(reserveName)) }
 
-// The values of DBState in PostgreSQL's catalog/pg_control.h that belong to a standby.
+// The values of DBState in PostgreSQL's catalog/pg_control.h for a primary after a clean shutdown, and for a standby.
 const (
+	stopped           = 1
 	stoppedInRecovery = 2
 	inArchiveRecovery = 5
 )
@@ -114,8 +115,9 @@ const (
 type control struct {
 	system uint64
 	state  uint32
-	// timeline is the timeline of the last checkpoint.
-	timeline uint32
+	// checkpoint is the place of the last checkpoint, and timeline its timeline.
+	checkpoint lsn
+	timeline   uint32
 }
 
 func (c control) standby() bool { return c.state == stoppedInRecovery || c.state == inArchiveRecovery }
@@ -128,7 +130,7 @@ func (f dataFolder) control() (control, error) {
 		return control{}, fmt.Errorf("%s has only %d bytes", f.path("global", "pg_control"), len(content))
 	}
 	order := binary.NativeEndian
-	return control{system: order.Uint64(content), state: order.Uint32(content[16:]), timeline: order.Uint32(content[48:])}, nil
+	return control{system: order.Uint64(content), state: order.Uint32(content[16:]), checkpoint: lsn(order.Uint64(content[32:])), timeline: order.Uint32(content[48:])}, nil
 }
 
 // lockFile is the content of postmaster.pid. The server adds lines while it starts (utils/pidfile.h).
@@ -175,10 +177,15 @@ func (f dataFolder) removeStaleLock() error {
 	if _, err := os.Stat("/proc/self"); !found || err != nil {
 		return nil
 	}
-	if sameFile(fmt.Sprintf("/proc/%d/cwd", lock.pid), string(f)) {
+	if f.usedBy(lock.pid) {
 		return fmt.Errorf("dataDir: process %d already runs a server in %s: stop that server and disable its service, or give each member its own folder", lock.pid, f)
 	}
 	return os.Remove(f.path(lockName))
+}
+
+// usedBy reports whether a process works in this folder, as all processes of its server do.
+func (f dataFolder) usedBy(pid int) bool {
+	return sameFile(fmt.Sprintf("/proc/%d/cwd", pid), string(f))
 }
 
 func sameFile(a, b string) bool {
@@ -190,39 +197,53 @@ func sameFile(a, b string) bool {
 // settingLine returns the line that ALTER SYSTEM writes.
 func settingLine(name, value string) string { return name + " = " + quoted(value) }
 
-// splitSettings returns the lines of postgresql.auto.conf that set a parameter, and the other lines.
-func (f dataFolder) splitSettings(name string) (own, others []string, err error) {
+// settings returns the lines of postgresql.auto.conf.
+func (f dataFolder) settings() (lines []string, err error) {
 	content, err := os.ReadFile(f.path(autoConf))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
 	for line := range strings.Lines(string(content)) {
-		line = strings.TrimRight(line, "\r\n")
-		if words := strings.Fields(strings.Replace(line, "=", " ", 1)); len(words) > 0 && strings.EqualFold(words[0], name) {
-			own = append(own, line)
-		} else {
-			others = append(others, line)
-		}
+		lines = append(lines, strings.TrimRight(line, "\r\n"))
 	}
-	return own, others, err
+	return lines, err
+}
+
+// editSettings replaces the lines of postgresql.auto.conf. It writes nothing if they stay the same.
+func (f dataFolder) editSettings(edit func(lines []string) []string) (changed bool, err error) {
+	old, err := f.settings()
+	if err != nil {
+		return false, err
+	}
+	lines := edit(slices.Clone(old))
+	if slices.Equal(lines, old) {
+		return false, nil
+	}
+	return true, process.ReplaceFile(f.path(autoConf), []byte(strings.Join(append(lines, ""), "\n")), 0o600)
+}
+
+// assigns reports whether a line sets a parameter.
+func assigns(line, name string) bool {
+	words := strings.Fields(strings.Replace(line, "=", " ", 1))
+	return len(words) > 0 && strings.EqualFold(words[0], name)
 }
 
 // sets reports whether postgresql.auto.conf gives a parameter this value.
 func (f dataFolder) sets(name, value string) bool {
-	own, _, err := f.splitSettings(name)
-	return err == nil && slices.Equal(own, []string{settingLine(name, value)})
+	lines, err := f.settings()
+	lines = slices.DeleteFunc(lines, func(line string) bool { return !assigns(line, name) })
+	return err == nil && slices.Equal(lines, []string{settingLine(name, value)})
 }
 
-// set does what ALTER SYSTEM does, while no server runs.
+// set does what ALTER SYSTEM does.
 func (f dataFolder) set(name, value string) error {
 	if f.sets(name, value) {
 		return nil
 	}
-	_, others, err := f.splitSettings(name)
-	if err != nil {
-		return err
-	}
-	return process.ReplaceFile(f.path(autoConf), []byte(strings.Join(append(others, settingLine(name, value)), "\n")+"\n"), 0o600)
+	_, err := f.editSettings(func(lines []string) []string {
+		return append(slices.DeleteFunc(lines, func(line string) bool { return assigns(line, name) }), settingLine(name, value))
+	})
+	return err
 }
 
 // device returns the file system that has a path, or 0.

@@ -24,10 +24,11 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 		}
 		return nil
 	})
-	if err == nil {
-		d.keepReserve()
+	if err != nil {
+		return err
 	}
-	return err
+	d.keepReserve()
+	return d.settle(ctx, step, target)
 }
 
 // approval returns an error unless the source's data may replace the member's. own is nil if the member has no usable data.
@@ -91,6 +92,9 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	if err := d.writePassfile(); err != nil {
 		return err
 	}
+	if err := d.useSlot(ctx, step, from); err != nil {
+		return err
+	}
 	// The driver sets this value only after the checks below.
 	configured, err := d.isSet(ctx, primaryConninfo, conninfo)
 	if err != nil {
@@ -103,7 +107,7 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	switch {
 	case configured:
 	case step.Order.Token > 0:
-		err = d.detach(ctx)
+		err = d.detach(ctx, step)
 	default: // at its adoption, a standby keeps a connection that works until the new one is known to work
 		if err = d.tryReplication(ctx, from); err != nil {
 			err = fmt.Errorf("open a replication connection to %s: %w", from.Name, err)
@@ -137,7 +141,7 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	if err := d.set(ctx, primaryConninfo, conninfo); err != nil {
 		return err
 	}
-	return d.awaitStream(ctx, from)
+	return d.awaitStream(ctx, step, from)
 }
 
 // nameAt returns the member's application_name at its source. Under the token 0, a standby keeps the name that the operator gave it, because
@@ -164,10 +168,13 @@ func (d *Driver) streamsFrom(ctx context.Context, from fence.Member) (streams bo
 	return streams, err
 }
 
-func (d *Driver) awaitStream(ctx context.Context, from fence.Member) error {
+func (d *Driver) awaitStream(ctx context.Context, step fence.Step, from fence.Member) error {
 	began := time.Now()
 	return poll(ctx, func() (bool, error) {
 		streams, err := d.streamsFrom(ctx, from)
+		if err == nil && !streams {
+			err = d.unblock(ctx, step)
+		}
 		if err == nil && !streams && time.Since(began) > streamLimit {
 			err = errors.Join(fmt.Errorf("the server doesn't stream from %s yet: its log says why", from.Name), d.tryReplication(ctx, from))
 		}

@@ -30,11 +30,15 @@ var majorVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
 // factsSQL reads what the checks need. It works with any privileges, so that it can name the missing ones.
 const factsSQL = `SELECT json_build_object(
 'Open', NOT pg_is_in_recovery(),
-'Paused', CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END,
+'Replay', ` + replaySQL + `,
+'RefusesReads', ` + refusesReads + `,
+'Connections', ` + connectionsSQL + `,
+'Databases', (SELECT json_object_agg(oid, datname) FROM pg_database),
 'ToReplay', ` + toReplay + `,
 'Settings', (SELECT json_object_agg(name, setting) FROM pg_settings WHERE name IN ('synchronous_standby_names', 'synchronous_commit',
 	'wal_log_hints', 'data_checksums', 'full_page_writes', 'wal_keep_size', 'max_wal_senders', 'recovery_min_apply_delay',
-	'promote_trigger_file', 'allow_alter_system')),
+	'promote_trigger_file', 'allow_alter_system', 'hot_standby_feedback', 'wal_level',
+	'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction')),
 'Fixed', ARRAY(SELECT name FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names') AND source = 'command line'),
 'Relaxed', ARRAY(SELECT coalesce('role ' || rolname, 'database ' || datname) FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole
 	LEFT JOIN pg_database d ON d.oid = setdatabase WHERE setconfig && '{synchronous_commit=off,synchronous_commit=local,synchronous_commit=remote_write}' LIMIT 5),
@@ -56,8 +60,6 @@ const factsSQL = `SELECT json_build_object(
 'Prepared', (SELECT count(*) FROM pg_prepared_xacts),
 'Voters', (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state <> 'async'),
 'Sender', (SELECT sender_host || ' ' || sender_port FROM pg_stat_wal_receiver WHERE status = 'streaming'),
-'LogicalSlots', ARRAY(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' LIMIT 5),
-'IdleSlots', ARRAY(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND restart_lsn IS NOT NULL LIMIT 5),
 'Tablespaces', (SELECT count(*) - 2 FROM pg_tablespace))`
 
 const factsTables = `WITH token AS (SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = 'pentad' AND relname = 'token'),
@@ -82,9 +84,13 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	if add(checkServer(evidence.Version, err)); err != nil {
 		return evidence
 	}
+	f.Raised, evidence.Settings = d.notes.read().Raised, agreed(f.Settings)
 	tools, errTools := d.toolsVersion(ctx)
-	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSlots(f), checkSessions(f), checkRestart(f))
+	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f))
+	uses, errUnlogged := d.unlogged.measure(d.data)
+	add(checkConflicts(f), checkConnections(f.Connections, d.config.role()), checkUnlogged(f, uses, errUnlogged))
 	if task.Self == "" {
+		add(d.inspectSlots(ctx, task, f))
 		return evidence
 	}
 
@@ -96,6 +102,8 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	for i, member := range others {
 		peers.Go(func() { refusals[i] = d.admits(ctx, member) })
 	}
+	var slots fence.Check
+	peers.Go(func() { slots = d.inspectSlots(ctx, task, f) })
 	var behind lag
 	if primary, named := task.Target(); named && !f.Open && task.Action() == fence.Follow {
 		behind = d.measureLag(ctx, primary, f.Sender != "")
@@ -103,7 +111,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		add(checkLag(primary, behind))
 	}
 	peers.Wait()
-	add(checkRole(f, task, behind.err == nil), checkReplication(f, task, d.standbyNames(task)), checkMembers(others, refusals))
+	add(checkRole(f, task, behind.err == nil), checkReplication(f, task, d.standbyNames(task)), checkMembers(others, refusals), slots)
 	return evidence
 }
 

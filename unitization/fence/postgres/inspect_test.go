@@ -66,7 +66,7 @@ func TestInspectNamesEachProblem(t *testing.T) {
 	w.sql("b", "SELECT pg_wal_replay_pause()")
 	w.await("b", "SELECT pg_get_wal_replay_pause_state() = 'paused'")
 	w.write("a", 1)
-	w.expectCheck(b, fence.CheckRole, fence.Red, "paused")
+	w.expectCheck(b, fence.CheckConflicts, fence.Red, "paused")
 	if evidence := w.Node("b").Database.Inspect(t.Context(), b); evidence.Lag <= 0 || evidence.LagBytes == 0 {
 		t.Errorf("the lag is %s and %d bytes, want more", evidence.Lag, evidence.LagBytes)
 	}

@@ -25,6 +25,16 @@ type notes struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// Rewound is the address of the source of a rewind, until the server first answers. Before that, it can't follow any other member.
 	Rewound string `json:"rewound,omitempty"`
+	// Raised lists the limits that the server has on its command line because its configuration is lower, for people.
+	Raised string `json:"raised,omitempty"`
+	// Unlogged is set while the driver keeps the files of unlogged tables.
+	Unlogged keptUnlogged `json:"unlogged,omitzero"`
+}
+
+// keptUnlogged names the shutdown checkpoint that the kept files belong to. Restoring says that Open has begun to put them back.
+type keptUnlogged struct {
+	Checkpoint lsn  `json:"checkpoint,string"`
+	Restoring  bool `json:"restoring,omitempty"`
 }
 
 // promotion names the token and the server of a promotion. Started tells two servers with the same process id apart.

@@ -26,11 +26,17 @@ var errDamaged = errors.New("a rewind or a copy of the data folder has not ended
 
 // Prepare implements fence.Database. The Launch has its signals even if there is an error.
 func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
+	args := d.arguments()
 	err := d.prepare(ctx)
+	if err == nil {
+		var more []string
+		more, err = d.prepareRun(ctx)
+		args = append(args, more...)
+	}
 	d.mu.Lock()
 	d.refusal = err
 	d.mu.Unlock()
-	return fence.Launch{Args: d.arguments(), Halt: syscall.SIGQUIT, Shutdown: syscall.SIGINT, WasPrimary: d.notes.read().WasPrimary}, err
+	return fence.Launch{Args: args, Halt: syscall.SIGQUIT, Shutdown: syscall.SIGINT, WasPrimary: d.notes.read().WasPrimary}, err
 }
 
 // arguments returns the settings that the driver relies on. On the command line, they override all files.
@@ -39,7 +45,8 @@ func (d *Driver) arguments() []string {
 		"-c", "data_directory=" + string(d.data),
 		"-c", "hot_standby=on",
 		"-c", "recovery_target_timeline=latest",
-		"-c", "primary_slot_name=", // a new primary doesn't have the slot (rule 8 of stores)
+		// A target that is left from a restore would pause or promote the member.
+		"-c", "recovery_target=", "-c", "recovery_target_lsn=", "-c", "recovery_target_name=", "-c", "recovery_target_time=", "-c", "recovery_target_xid=",
 		"-c", fmt.Sprintf("wal_retrieve_retry_interval=%dms", retryInterval.Milliseconds()),
 	}
 }
@@ -78,6 +85,31 @@ func (d *Driver) prepare(ctx context.Context) error {
 		return err
 	}
 	return d.data.arm()
+}
+
+// prepareRun makes up for starting each server as a standby. It returns further arguments for this run of the server.
+func (d *Driver) prepareRun(ctx context.Context) (args []string, err error) {
+	found, err := d.data.control()
+	if err != nil {
+		return nil, err
+	}
+	wrote := d.notes.read().Wrote
+	// A fence would have made this member a standby. So no switchover has counted its position since it last wrote.
+	stoppedPrimary := wrote && found.state == stopped && !d.data.has(backupLabel)
+	required, err := d.prepareLimits(ctx, stoppedPrimary)
+	if err != nil {
+		return nil, err
+	}
+	for _, setting := range required {
+		args = append(args, "-c", setting)
+	}
+	// Another member may have become the primary meanwhile (rule 36 of stores).
+	if wrote && !d.fencing.Load() {
+		if err := d.override(serializable, readsMarker); err != nil {
+			return nil, err
+		}
+	}
+	return args, d.prepareUnlogged(stoppedPrimary)
 }
 
 // needsCopy returns the reason why only a copy can make the data folder usable, or nil.

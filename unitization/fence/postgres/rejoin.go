@@ -29,6 +29,11 @@ func (d *Driver) rejoin(ctx context.Context, step fence.Step, own, source *surve
 	if !own.diverged {
 		why = fmt.Sprintf("%s no longer has the WAL from %s on, because its wal_keep_size is too small", name, own.end)
 	}
+	if own.diverged {
+		if err := d.refuseReads(ctx); err != nil {
+			return err
+		}
+	}
 	if !step.MayDiscard {
 		return fmt.Errorf("%s, and this order may not replace its data: choose another member, or stop this keeper and empty %s for a new copy", why, d.data)
 	}
@@ -36,7 +41,7 @@ func (d *Driver) rejoin(ctx context.Context, step fence.Step, own, source *surve
 		return fmt.Errorf("%s, and can't rejoin it, because %w", why, err)
 	}
 	// Nothing is given up unless the member can stream afterwards.
-	if err := errors.Join(d.detach(ctx), d.tryReplication(ctx, source.member)); err != nil {
+	if err := errors.Join(d.detach(ctx, step), d.tryReplication(ctx, source.member)); err != nil {
 		return err
 	}
 	if _, at, err := d.Status(ctx); err != nil || lsn(at.Index) != own.end {
@@ -126,7 +131,7 @@ func (d *Driver) rebuild(ctx context.Context, step fence.Step, source *survey, r
 		return err
 	}
 	step.Doing("connect", from.Name)
-	return d.awaitStream(ctx, from)
+	return d.awaitStream(ctx, step, from)
 }
 
 // checkSource returns an error unless this member can run with the data of a source.
@@ -152,10 +157,13 @@ func (d *Driver) rewind(ctx context.Context, step fence.Step, from fence.Member)
 	if err := d.notes.change(func(n *notes) { n.Damaged = true }); err != nil {
 		return err
 	}
-	cmd := d.program(ctx, "pg_rewind", "--target-pgdata", string(d.data), "--no-ensure-shutdown", "--progress",
-		"--source-server", conninfo+" "+keywords("dbname", d.config.database()))
-	cmd.Args = append(cmd.Args, d.syncFlags(ctx)...)
-	if err := run(cmd, step.Lock, nil, reportProgress(step, "rewind")); err != nil {
+	args := []string{"--target-pgdata", string(d.data), "--no-ensure-shutdown", "--progress",
+		"--source-server", conninfo + " " + keywords("options", readsAnyway)}
+	args = append(args, d.syncFlags(ctx)...)
+	err = d.withRoom(ctx, step, from, func() error {
+		return run(d.program(ctx, "pg_rewind", args...), step.Lock, nil, reportProgress(step, "rewind"))
+	})
+	if err != nil {
 		return err
 	}
 	// pg_rewind also succeeds if it sees nothing to do, or if the source has removed WAL that the member needs.

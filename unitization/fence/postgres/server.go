@@ -64,7 +64,7 @@ func (d *Driver) shut(ctx context.Context, step fence.Step) error {
 		if open, err := d.start(ctx, step); err != nil || !open {
 			return err
 		} else if mustHalt {
-			return errors.Join(errors.New("the server has opened by itself: remove promote_trigger_file and all recovery targets from its configuration"),
+			return errors.Join(errors.New("the server has opened by itself: remove promote_trigger_file from its configuration"),
 				d.stop(ctx, syscall.SIGQUIT))
 		}
 	}
@@ -111,7 +111,7 @@ func (d *Driver) await(ctx context.Context, step fence.Step) (open bool, err err
 			return last == nil, nil
 		}
 		step.Doing("restart", "")
-		if found, err := d.data.control(); err != nil || found.state != inArchiveRecovery || !d.notes.read().Wrote {
+		if found, err := d.data.control(); err != nil || found.state != inArchiveRecovery || !d.notes.read().Wrote || d.notes.read().Unlogged.Checkpoint != 0 {
 			replayed = time.Time{}
 		} else if replayed.IsZero() {
 			replayed = time.Now()
@@ -138,11 +138,22 @@ func (d *Driver) recoverAlone(ctx context.Context, step fence.Step) error {
 	if err := d.stop(ctx, syscall.SIGQUIT); err != nil {
 		return err
 	}
+	// The position must not get a change of limits that the operator has only planned.
+	required, _ := d.requiredLimits(ctx, false) // Prepare has logged the error
+	return d.runAlone(ctx, step.Lock, required)
+}
+
+// runAlone starts and stops the server for a single user, with further settings such as "max_connections=10". lock may be nil.
+func (d *Driver) runAlone(ctx context.Context, lock *os.File, settings []string) error {
 	if err := errors.Join(d.data.removeStaleLock(), os.Remove(d.data.path(standbySignal))); err != nil {
 		return errors.Join(err, d.data.arm())
 	}
-	args := slices.Concat([]string{"--single"}, d.site.Command[1:], d.arguments(), []string{"--", d.config.database()})
-	return errors.Join(run(exec.CommandContext(ctx, d.site.Command[0], args...), step.Lock, nil, nil), d.data.arm())
+	args := slices.Concat([]string{"--single"}, d.site.Command[1:], d.arguments())
+	for _, setting := range settings {
+		args = append(args, "-c", setting)
+	}
+	args = append(args, "--", d.config.database())
+	return errors.Join(run(exec.CommandContext(ctx, d.site.Command[0], args...), lock, nil, nil), d.data.arm())
 }
 
 // setting returns the value of a parameter in the running server.
@@ -162,23 +173,20 @@ func (d *Driver) set(ctx context.Context, name, want string) error {
 	if done, err := d.isSet(ctx, name, want); done || err != nil {
 		return err
 	}
-	for _, sql := range []string{"ALTER SYSTEM SET " + name + " = E" + quoted(want), "SELECT pg_reload_conf()"} {
-		if err := d.exec(ctx, self, sql); err != nil {
-			return fmt.Errorf("set %s: %w", name, err)
-		}
+	d.editing.Lock()
+	err := d.exec(ctx, self, "ALTER SYSTEM SET "+name+" = E"+quoted(want))
+	d.editing.Unlock()
+	if err == nil {
+		err = d.reload(ctx, name, hasValue(name, want))
 	}
-	began := time.Now()
-	return poll(ctx, func() (bool, error) {
-		value, err := d.setting(ctx, name)
-		if err == nil && value != want && time.Since(began) > reloadLimit {
-			err = fmt.Errorf("the server doesn't apply %s: remove it from the server's command, and correct the errors that its log shows for the reload", name)
-		}
-		return value == want, err
-	})
+	if err != nil {
+		return fmt.Errorf("set %s: %w", name, err)
+	}
+	return nil
 }
 
 // detach stops replication, and waits until the standby has replayed all that it has received. Its position then stands.
-func (d *Driver) detach(ctx context.Context) error {
+func (d *Driver) detach(ctx context.Context, step fence.Step) error {
 	if err := d.set(ctx, primaryConninfo, ""); err != nil {
 		return err
 	}
@@ -190,18 +198,19 @@ func (d *Driver) detach(ctx context.Context) error {
 		restsSince         time.Time
 	)
 	err := poll(ctx, func() (bool, error) {
-		var open bool
-		err := d.ask(ctx, `SELECT NOT pg_is_in_recovery(), coalesce(max(wait_event) FILTER (WHERE backend_type = 'startup'), ''),
+		var open, paused bool
+		err := d.ask(ctx, `SELECT NOT pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END,
+			coalesce(max(wait_event) FILTER (WHERE backend_type = 'startup'), ''),
 			count(*) FILTER (WHERE backend_type = 'walreceiver') > 0, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn() FROM pg_stat_activity`,
-			&open, &event, &receives, &received, &replayed)
+			&open, &paused, &event, &receives, &received, &replayed)
 		switch {
 		case err != nil:
 			return false, err
 		case open:
 			return false, errors.New("the server was promoted while the step ran")
 		// Without a source, the startup process rests in this event. Version 17 changed the case of some names.
-		case receives || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):
-			return false, nil
+		case receives || paused || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):
+			return false, d.unblock(ctx, step)
 		case restsSince.IsZero() || replayed != restsAt:
 			restsAt, restsSince = replayed, time.Now()
 			return false, nil

@@ -26,12 +26,14 @@ func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 	d.data.releaseReserve()
 	if d.mayOpen() {
 		d.shortenRestart(ctx, step)
+		d.fencing.Store(true)
+		defer d.fencing.Store(false)
 	}
 	if err := d.shut(ctx, step); err != nil {
 		return err
 	}
 	step.Doing("replay", "")
-	return d.detach(ctx)
+	return d.detach(ctx, step)
 }
 
 // shortenRestart asks for a checkpoint if the restart would replay much WAL (rule 6 of stores). The fence goes on whatever happens here.
@@ -76,17 +78,7 @@ func (d *Driver) CatchUp(ctx context.Context, step fence.Step) error {
 	if err != nil {
 		return err
 	}
-	var at fence.Position
-	err = poll(ctx, func() (_ bool, err error) {
-		if _, at, err = d.Status(ctx); err == nil && at.Compare(want) < 0 {
-			step.Doing("catch up", size(want.Index-min(at.Index, want.Index))+" left from "+source.Name)
-		}
-		return at.Compare(want) >= 0, err
-	})
-	if err != nil {
-		return fmt.Errorf("catch up from %s to position %s: %w", source.Name, want, err)
-	}
-	return nil
+	return d.awaitPosition(ctx, step, source)
 }
 
 // findSource returns a closed member that has a position. It prefers a member that has exactly this position, because another one may have been
@@ -130,6 +122,23 @@ func (d *Driver) findSource(ctx context.Context, members []fence.Member, want fe
 	return source, nil
 }
 
+// settle ends a Follow. The member streams from the primary, and has nothing that the store has lost.
+func (d *Driver) settle(ctx context.Context, step fence.Step, primary fence.Member) error {
+	// A new member has started with the primary's settings.
+	if err := errors.Join(d.forgetUnlogged(), d.useSlot(ctx, step, primary)); err != nil {
+		return err
+	}
+	if action := step.Order.Action; action == fence.Open || action == fence.Unfence {
+		if err := d.awaitToken(ctx, step); err != nil {
+			return err
+		}
+	}
+	if err := d.dropOverrides(ctx); err != nil {
+		return err
+	}
+	return d.awaitStream(ctx, step, primary)
+}
+
 // Promote implements fence.Database. For an Unfence, it leaves a primary open that the Fence has never reached.
 func (d *Driver) Promote(ctx context.Context, step fence.Step) (err error) {
 	if step.Action() == fence.Promote {
@@ -148,6 +157,9 @@ func (d *Driver) Promote(ctx context.Context, step fence.Step) (err error) {
 // standbys may have no keeper yet.
 func (d *Driver) configurePrimary(ctx context.Context, task fence.Task) error {
 	if err := d.set(ctx, primaryConninfo, ""); err != nil || task.Order.Token == 0 {
+		return err
+	}
+	if err := d.configureSlots(ctx, task); err != nil {
 		return err
 	}
 	names := d.standbyNames(task)
@@ -181,6 +193,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	if err := d.configurePrimary(ctx, step.Task); err != nil {
 		return err
 	}
+	if err := d.dropOverrides(ctx); err != nil {
+		return err
+	}
 	lock, _ := d.data.lockFile()
 	if err := d.notes.change(func(n *notes) { n.Wrote, n.Opened = true, promotion{step.Order.Token, pid, lock.started} }); err != nil {
 		return err
@@ -189,6 +204,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 		return errors.New("the server was restarted while the step ran")
 	}
 	if !open {
+		if err := d.restoreUnlogged(ctx); err != nil {
+			return fmt.Errorf("restore the unlogged tables: %w", err)
+		}
 		if err := d.promote(ctx); err != nil {
 			return fmt.Errorf("promote the server: %w", err)
 		}
@@ -197,6 +215,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 		if err := d.data.arm(); err != nil {
 			return err
 		}
+	}
+	if err := d.forgetUnlogged(); err != nil {
+		return err
 	}
 	if err := d.writeToken(ctx, step); err != nil {
 		return fmt.Errorf("the server is open, but its token is not confirmed: %w", err)

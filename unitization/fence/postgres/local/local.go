@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -102,9 +103,11 @@ func (g *Group) DSN(addresses ...string) string {
 	return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", AppUser, g.AppPassword, strings.Join(addresses, ","), AppDatabase)
 }
 
-// AdminDSN returns the superuser's connection URL for the server at an address.
+// AdminDSN returns the superuser's connection URL for the server at an address. Its sessions can also read at a member that refuses the reads of
+// applications.
 func (g *Group) AdminDSN(address string) string {
-	return fmt.Sprintf("postgres://postgres:%s@%s/postgres?sslmode=disable", g.AdminPassword, address)
+	return fmt.Sprintf("postgres://postgres:%s@%s/postgres?sslmode=disable&options=%s", g.AdminPassword, address,
+		url.PathEscape(`-c default_transaction_isolation`)+"%3D"+url.PathEscape(`read\ committed`))
 }
 
 // Create creates a group. It runs initdb once, and copies the result.
