@@ -72,6 +72,7 @@ func (m *member) Findings(context.Context) (fence.Findings, error) {
 	now := time.Now()
 	f := fence.Findings{Evidence: m.evidence, Time: m.inspected, Moves: moves}
 	f.Checks = append(slices.Clone(f.Checks), m.orderCheck(now))
+	f.Checks = append(f.Checks, m.maintenanceChecks()...)
 	add := func(name string, light fence.Light, finding, remedy string) {
 		f.Checks = append(f.Checks, fence.Check{Name: name, Light: light, Finding: finding, Remedy: remedy})
 	}
@@ -111,6 +112,8 @@ func (m *member) orderCheck(now time.Time) fence.Check {
 		return check(fence.Yellow, "the keeper has had no order since its start", "check that the agent reaches the keeper and a quorum of servers")
 	case m.core.holds:
 		return check(fence.Green, "the member has carried out "+task.Action().String(), "")
+	case m.heldOff() != nil:
+		return check(fence.Yellow, m.heldOff().Error(), "end the maintenance when the work is done")
 	case m.failure != nil:
 		return check(fence.Red, fmt.Sprintf("%s fails: %v", task.Action(), m.failure), readLog)
 	case m.job != nil && now.Sub(m.job.progressed) >= stepLimit:

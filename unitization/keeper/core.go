@@ -35,7 +35,8 @@ type core struct {
 	// empty says that the driver found the data folder empty when it last looked. The disk may just not be mounted, so the mark stays.
 	empty bool
 	// unfenced is the last Unfence whose call of Promote has succeeded.
-	unfenced markedOrder
+	unfenced    markedOrder
+	maintenance maintenance
 }
 
 // plan is what one attempt at a step does, after the mark is on disk.
@@ -65,7 +66,8 @@ func (c *core) accept(t fence.Task) (isNew bool, err error) {
 		return false, err
 	}
 	// A second Fence under the same token could end the connections of the member that catches up.
-	c.holds = c.holds && c.task.Action() == fence.Fence && t.Action() == fence.Fence && c.task.Order.Token == t.Order.Token
+	c.holds = c.holds && (c.task.Action() == fence.Fence && t.Action() == fence.Fence && c.task.Order.Token == t.Order.Token || onlyMaintenance(*c.task, t))
+	c.noteMaintenance(t)
 	if c.task = &t; c.holds {
 		c.mark.Order = marked(t.Order)
 	}
@@ -221,6 +223,7 @@ func (c *core) finish(t *fence.Task, open bool, at fence.Position) error {
 		return err
 	}
 	c.mark.Done, c.holds = true, c.task == t
+	c.maintenance.requested = c.maintenance.requested && !c.holds
 	return nil
 }
 

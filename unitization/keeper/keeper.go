@@ -27,6 +27,7 @@ const (
 	journalName  = "journal.json"
 	driverName   = "driver"
 	resolvedName = "resolved"
+	startName    = "start"
 )
 
 // Keeper is one keeper process. Its program must call fuse.Main first in main.
@@ -103,7 +104,7 @@ func (k *Keeper) assemble(chosen driver, command []string) (err error) {
 	path := func(name string) string { return filepath.Join(config.DataDir, name) }
 	p := parts{
 		core:    core{store: config.Store, self: config.Center, driver: chosen.name, elects: chosen.elects},
-		journal: openJournal(path(journalName), k.log), resolved: path(resolvedName), agent: "agent/" + config.Agent.Cluster,
+		journal: openJournal(path(journalName), k.log), resolved: path(resolvedName), startFile: path(startName), agent: "agent/" + config.Agent.Cluster,
 		permits: &permits{store: config.Store, self: config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)},
 		log:     k.log, metrics: newMetrics(),
 		build: func(site fence.Site) (fence.Database, error) {
@@ -187,6 +188,8 @@ type Status struct {
 	Obeyed bool        `json:"obeyed"`
 	Doing  string      `json:"doing,omitempty"`
 	Error  string      `json:"error,omitempty"`
+	// Maintenance is the start of the member's maintenance. It is missing outside one.
+	Maintenance time.Time `json:"maintenance,omitzero"`
 	// PID is the id of the server's process, if the keeper runs one now.
 	PID int `json:"pid,omitempty"`
 	// Fuse is the time that the server has left unless a permit arrives. It is missing while the fuse is not set.
@@ -213,6 +216,7 @@ func (k *Keeper) status() any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s.Open, s.Token, s.Task, s.Obeyed, s.Doing = m.role.Open, m.role.Token, m.core.task, m.core.holds, m.doing()
+	s.Maintenance = m.maintenanceSince()
 	if m.failure != nil {
 		s.Error = m.failure.Error()
 	}

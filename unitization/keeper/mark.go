@@ -43,6 +43,10 @@ type mark struct {
 	StrayIn string `json:"strayIn,omitempty"`
 	// Resolved says that an operator has decided about stray writes, and that the member has neither followed nor opened since.
 	Resolved bool `json:"resolved,omitempty"`
+	// Maintenance is the start of the member's maintenance in Unix seconds, or 0. Manual says that a server may have been started by hand: the
+	// member has not carried out an order since its last maintenance ended.
+	Maintenance int64 `json:"maintenance,omitempty"`
+	Manual      bool  `json:"manual,omitempty"`
 }
 
 // markedOrder is the part of an order by which the keeper refuses older ones.

@@ -43,6 +43,8 @@ type member struct {
 	lock func(context.Context) (tokenLock, error)
 	// resolved is the path of the file by which an operator resolves stray writes.
 	resolved string
+	// startFile is the path of the file by which an administrator starts the server during a maintenance.
+	startFile string
 	// agent is the identity of the only caller that may bring a Task.
 	agent   string
 	log     *slog.Logger
@@ -67,6 +69,8 @@ type member struct {
 	retry, restart, resave schedule
 	// down says why the server doesn't run, or why the driver has not accepted the database.
 	down error
+	// foreign is the server that somebody has started by hand, or nil.
+	foreign *fence.ForeignServer
 	// pause is the search for the Pause of the last opening.
 	pause pauseSearch
 	// refused is the last refusal in the audit log.
@@ -94,13 +98,14 @@ type parts struct {
 	// build makes the driver. The Site lacks only its Folder.
 	build           func(fence.Site) (fence.Database, error)
 	resolved, agent string
+	startFile       string
 	log             *slog.Logger
 	metrics         metrics
 }
 
 func newMember(p parts) (_ *member, err error) {
 	m := &member{
-		permits: p.permits, journal: p.journal, lock: p.lock, resolved: p.resolved, agent: p.agent, log: p.log, metrics: p.metrics,
+		permits: p.permits, journal: p.journal, lock: p.lock, resolved: p.resolved, startFile: p.startFile, agent: p.agent, log: p.log, metrics: p.metrics,
 		wake: make(chan struct{}, 1), inspectNow: make(chan struct{}, 1), changed: make(chan struct{}), roleChanged: make(chan struct{}),
 		core: p.core, stored: p.core.mark, role: link.Role{Token: p.core.mark.Order.Token},
 		retry:   schedule{pauses: backoff.Backoff{First: 50 * time.Millisecond, Longest: time.Second}},
@@ -180,6 +185,9 @@ func (m *member) Carry(ctx context.Context, t fence.Task) (_ fence.State, err er
 		inForce := m.core.task.Order == t.Order
 		holds, state, failure, changed := m.core.holds, m.state, m.failure, m.changed
 		ended, busy := m.ends != ends, m.job != nil && m.job.task != nil
+		if err := m.heldOff(); err != nil {
+			failure, ended = err, true
+		}
 		m.mu.Unlock()
 		switch {
 		case !inForce:
@@ -282,6 +290,7 @@ func (m *member) watch(ctx context.Context) {
 		case <-ctx.Done():
 		case <-time.After(lookEvery):
 			_, _, _ = m.look(ctx) // the check "server" shows why a database doesn't answer
+			m.lookOutside(ctx)
 		}
 	}
 }
@@ -330,6 +339,12 @@ func (m *member) halt(ctx context.Context) {
 
 // prepare calls the driver's Prepare, and records whether the member was a primary.
 func (m *member) prepare(ctx context.Context) (fence.Launch, error) {
+	m.mu.Lock()
+	mayStart := m.core.mayStart()
+	m.mu.Unlock()
+	if !mayStart { // a step has found the server stopped
+		return fence.Launch{}, fmt.Errorf("%w, so the keeper doesn't start the server", errMaintenance)
+	}
 	launch, err := m.db.Prepare(ctx)
 	m.change(func() {
 		if m.core.empty = errors.Is(err, fence.ErrNoData); err != nil {
@@ -356,7 +371,11 @@ func (m *member) serverEnded(started time.Time, exit fuse.Exit) {
 		if m.down = exit.Err; m.down == nil {
 			m.down = errors.New("the server has ended without an error")
 		}
-		m.log.Warn("the server has ended, and the keeper starts it again, closed", "error", m.down)
+		if m.core.maintenance.requested = false; m.core.mayStart() {
+			m.log.Warn("the server has ended, and the keeper starts it again, closed", "error", m.down)
+		} else {
+			m.log.Info("the server has ended, and stays stopped during the maintenance", "error", m.down)
+		}
 		if now := time.Now(); now.Sub(started) > stableRun {
 			m.restart.reset()
 		} else {

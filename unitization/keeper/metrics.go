@@ -51,6 +51,7 @@ func (m *member) collectors() []prometheus.Collector {
 		m.metrics.orders, m.metrics.steps,
 		flag("pentad_keeper_open", "1 while the member accepts writes, otherwise 0.", func() bool { return m.role.Open }),
 		flag("pentad_keeper_obeys", "1 while the member has carried out the order in force, otherwise 0.", func() bool { return m.core.holds }),
+		flag("pentad_keeper_maintenance", "1 while the member is in maintenance, otherwise 0.", func() bool { return !m.maintenanceSince().IsZero() }),
 		flag("pentad_keeper_stray", "1 while the member keeps writes that no order allowed, otherwise 0.", func() bool { return m.core.mark.Stray }),
 	}
 	if m.server == nil {

@@ -146,7 +146,7 @@ func (m *member) plan(ctx context.Context, j *job) (p plan, err error) {
 	m.change(func() {
 		// A newer Task cancels the job under this lock. So the job's Task is in force unless ctx has ended.
 		if err = context.Cause(ctx); err == nil {
-			p = m.core.begin(at)
+			p = m.core.restrict(m.core.begin(at))
 		}
 	})
 	return p, err

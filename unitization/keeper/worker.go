@@ -43,6 +43,7 @@ type pauseSearch struct {
 func (m *member) work(ctx context.Context) {
 	for ctx.Err() == nil {
 		m.readResolution()
+		m.readStartRequest()
 		do, wait := m.next(time.Now())
 		if do != nil {
 			do(ctx)
@@ -70,8 +71,8 @@ func (m *member) next(now time.Time) (do func(context.Context), wait time.Durati
 		due    time.Time
 		do     func(context.Context)
 	}{
-		{down, m.restart.next, m.start},
-		{m.core.task != nil && !m.core.holds, m.retry.next, m.attempt},
+		{down && m.core.mayStart(), m.restart.next, m.start},
+		{m.core.task != nil && !m.core.holds && m.mayStep(), m.retry.next, m.attempt},
 		{m.core.mark != m.stored, m.resave.next, m.save},
 		{m.core.holds && m.pause.tries > 0 && m.pause.order == m.core.task.Order, m.pause.next, m.readPause},
 	} {
@@ -96,14 +97,14 @@ func (m *member) start(ctx context.Context) {
 		}
 		return m.server.Start(ctx)
 	})
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errMaintenance) {
 		return
 	}
 	m.change(func() {
 		if m.down == nil || m.down.Error() != err.Error() {
 			m.log.Error("the database is not available, trying again", "error", err)
 		}
-		m.down = err
+		m.down, m.core.maintenance.requested = err, false
 		m.restart.failed(time.Now())
 	})
 }
