@@ -16,6 +16,9 @@ import (
 	"pentad.dev/pentad/unitization/keeper/link"
 )
 
+// maintenanceLevel is the level of the first keepers that know maintenance.
+const maintenanceLevel = 5
+
 // findingsRecord converts a keeper's findings, and shortens them to the limits of the record. It leaves out the agent's own fields.
 func findingsRecord(f link.Findings) *modelpb.StoreFindings {
 	// A slow call must not look like a wrong clock, so the record has only the offset that the round trip can't explain.
@@ -27,6 +30,12 @@ func findingsRecord(f link.Findings) *modelpb.StoreFindings {
 		Version: clip(f.Version, model.MaxStoreName), Lineage: clip(f.Lineage, model.MaxStoreText), Instance: clip(f.Instance, model.MaxStoreText),
 		LagMs: uint64(bounded(f.Lag).Milliseconds()), LagBytes: f.LagBytes, ClockAheadMs: offset.Milliseconds(),
 		Open: f.Open, Doing: clip(f.Doing, model.MaxStoreText),
+	}
+	if f.Level < maintenanceLevel {
+		f.Checks = append(slices.Clip(f.Checks), fence.Check{
+			Name: fence.CheckKeeper, Light: fence.Yellow, Finding: "the keeper is of an earlier release, which knows no maintenance",
+			Remedy: "upgrade Pentad on the member's machine, and restart the keeper",
+		})
 	}
 	for _, c := range f.Checks {
 		record.Checks = append(record.Checks, &modelpb.StoreCheck{

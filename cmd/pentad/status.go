@@ -120,6 +120,7 @@ func showStatus(out io.Writer, all []page) error {
 	writeRejected(out, all)
 	writeDrains(out, all)
 	writeShifts(out, all)
+	writeMaintenances(out, all)
 	writeRedChecks(out, all)
 	writeCertificates(out, all)
 	writePause(out, all)

@@ -3,8 +3,11 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/federation/stores"
 )
 
 // shownRed limits the red checks of one store in the status.
@@ -56,6 +59,27 @@ func writeRedChecks(out io.Writer, all []page) {
 		}
 		if more := len(s.Red) - shownRed; more > 0 {
 			plain.Line(out, "  - store %s has %d more", s.Name, more)
+		}
+	}
+}
+
+// writeMaintenances writes the members of stores that are in maintenance, or should be.
+func writeMaintenances(out io.Writer, all []page) {
+	knows := bestInformed(all)
+	if knows == nil {
+		return
+	}
+	shown := 0
+	for _, s := range knows.Stores {
+		for _, member := range slices.Sorted(maps.Keys(s.Maintenance)) {
+			if shown == 0 {
+				fmt.Fprintln(out, "\nmaintenance of stores (see pentad store maintenance):")
+			}
+			if shown++; shown > shownLeft {
+				fmt.Fprintln(out, "  - and more: see pentad store list")
+				return
+			}
+			plain.Line(out, "  - store %s, member %s %s", s.Name, member, stores.DescribeMaintenance(s.Maintenance[member]))
 		}
 	}
 }

@@ -69,6 +69,9 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 			}
 		}
 		rows = append(rows, []string{s.Name, driverOf(s), s.Replication, s.Primary, s.State, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
+		for _, line := range maintenanceLines(s) {
+			red = append(red, s.Name+": "+line)
+		}
 		if s.Light == answers.Red {
 			c := s.Checks[0]
 			red = append(red, fmt.Sprintf("%s, %s: %s. See `pentad store show %[1]s`", s.Name, strings.TrimSpace(c.Member+" "+c.Name), c.Finding))
@@ -83,6 +86,9 @@ func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 	plain.Line(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
 	if s.Switchover != "" {
 		plain.Line(b, "A switchover moves it now: see `pentad switchover explain %s`.", s.Switchover)
+	}
+	for _, line := range maintenanceLines(s.Store) {
+		plain.Line(b, "%s", line)
 	}
 	var rows [][]string
 	for _, m := range s.Members {

@@ -83,6 +83,31 @@ type StoreMember struct {
 	Doing string `json:"doing,omitempty"`
 	// Reported is the time of the last findings, by the agent's clock.
 	Reported time.Time `json:"reported,omitzero"`
+	// Maintenance is nil unless the Store's spec or the keeper has a maintenance for the member.
+	Maintenance *StoreMaintenance `json:"maintenance,omitempty"`
+}
+
+// The states of a maintenance. An administrator may work on the database only if it is MaintenanceConfirmed.
+const (
+	// MaintenanceRequested is in the Store's spec, and MaintenanceConfirmed has also reached the keeper's disk.
+	MaintenanceRequested = "Requested"
+	MaintenanceConfirmed = "Confirmed"
+	// MaintenanceUnsupported has a keeper of an earlier release, which ignores it.
+	MaintenanceUnsupported = "Unsupported"
+	// MaintenanceUnknown has no current findings of the keeper.
+	MaintenanceUnknown = "Unknown"
+	// MaintenanceEnding is no longer in the spec, but in the keeper's last findings.
+	MaintenanceEnding = "Ending"
+)
+
+// StoreMaintenance is the maintenance of one member.
+type StoreMaintenance struct {
+	State string `json:"state"`
+	// Since and Reason are from the Store's spec. They are zero if the maintenance is ending.
+	Since  time.Time `json:"since,omitzero"`
+	Reason string    `json:"reason,omitempty"`
+	// Long says that the maintenance began more than four hours ago.
+	Long bool `json:"long,omitempty"`
 }
 
 // CheckLossLimit is the name of the check that compares a standby's lag with the Store's spec.lossLimit.

@@ -36,6 +36,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
 	},
 	KindStore: {
+		{5, "spec.maintenance", func(o Object) bool { return len(o.(*Store).Spec.Maintenance) > 0 }},
 		{4, "spec.members[]: a driver other than webhook", func(o Object) bool {
 			return slices.ContainsFunc(o.(*Store).Spec.Members, func(m StoreMember) bool { _, database := m.Driver(); return database != nil })
 		}},

@@ -57,6 +57,13 @@ type StoreSpec struct {
 	// Asynchronous store, the writes of that time would be lost. Empty: 30s. The driver webhook has no precheck.
 	// +optional
 	LossLimit *metav1.Duration `json:"lossLimit,omitempty"`
+	// maintenance lists the members whose databases an administrator may stop, upgrade and configure. Their keepers don't restart, repoint,
+	// rewind or copy them. A planned switchover from or to such a member is refused, and a Disaster is not. Use "pentad store maintenance",
+	// which waits until the keepers have confirmed the change.
+	// +optional
+	// +listType=map
+	// +listMapKey=center
+	Maintenance []MemberMaintenance `json:"maintenance,omitempty"`
 }
 
 // StoreMember is one copy of a store. It must name exactly one driver, and all members must name the same one.
@@ -142,7 +149,7 @@ type StoreStatus struct {
 	// +optional
 	TwoWritersPossible string `json:"twoWritersPossible,omitempty"`
 	// conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
-	// the members have keepers.
+	// the members have keepers, and KeepersInCharge after the first maintenance.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -53,7 +53,7 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 	ValidateDelete:     validateStoreDelete,
 
 	Ready:    storeReady,
-	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses},
+	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses, ConditionKeepersInCharge},
 
 	Feed: toAgentsAndRelays,
 
@@ -133,6 +133,8 @@ func storeReady(store *Store) readiness {
 		return notReady("Closed", "it takes no writes: switchover "+status.Switchover+" moves it")
 	case status.State != StoreOpen:
 		return notReady("Closed", "it takes no writes: nobody has decided yet which member is the primary")
+	case store.Spec.MaintenanceOf(status.Primary) != nil:
+		return primaryInMaintenance(store.Spec.MaintenanceOf(status.Primary))
 	case status.TwoWritersPossible != "":
 		return ready("TwoWritersPossible", "it takes writes in "+status.Primary+"; since switchover "+
 			status.TwoWritersPossible+" it may have had two writers: compare both sides")

@@ -37,7 +37,7 @@ func ValidateStore(store *Store) field.ErrorList {
 	if len(errs) > 0 {
 		return errs
 	}
-	return validateGuarantees(spec, &store.Spec)
+	return append(validateGuarantees(spec, &store.Spec), validateMaintenance(spec.Child("maintenance"), store)...)
 }
 
 func validateMembers(path *field.Path, members []StoreMember) field.ErrorList {
@@ -115,6 +115,7 @@ func ValidateStoreUpdate(store, old *Store) field.ErrorList {
 	}
 	errs = append(errs, immutable(spec.Child("members").Key("*").Child("driver"), store.Spec.Driver(), old.Spec.Driver(), why)...)
 	errs = append(errs, immutable(spec.Child("acknowledgements"), store.Spec.Acknowledgements, old.Spec.Acknowledgements, why)...)
+	errs = append(errs, maintenanceKept(spec.Child("maintenance"), store, old, why)...)
 	errs = append(errs, immutable(spec.Child("replication"), store.Spec.Replication, old.Spec.Replication, why)...)
 	return append(errs, immutable(spec.Child("holdsPermit"), store.Spec.HoldsPermit, old.Spec.HoldsPermit, why)...)
 }

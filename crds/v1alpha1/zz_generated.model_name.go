@@ -211,6 +211,11 @@ func (in MeasuredStore) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in MemberMaintenance) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.MemberMaintenance"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Mirror) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Mirror"
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -25,10 +26,15 @@ const (
 	measureRetry = 10 * time.Second
 )
 
-// precheckObservations returns the condition PrecheckPasses that each Store should have.
+// precheckObservations returns the conditions PrecheckPasses and KeepersInCharge that each Store should have.
 func precheckObservations(all []stores.Evidence) (observed []observation) {
 	for _, e := range all {
 		state := stores.State(e)
+		care := stores.MaintenanceCondition(state)
+		care.Message = clipped(care.Message, intent.MaxText)
+		if len(e.Store.Spec.Maintenance) > 0 || meta.FindStatusCondition(e.Store.Status.Conditions, care.Type) != nil { // so never below level 5
+			observed = append(observed, observation{Object: e.Store, Shown: e.Store.Status.Conditions, Condition: care})
+		}
 		starting := e.Now.Sub(e.Store.CreationTimestamp.Time) < storeStart &&
 			slices.ContainsFunc(state.Members, func(m answers.StoreMember) bool { return m.State == answers.MemberUnknown })
 		if starting || state.Switchover != "" { // a switchover restarts and reconnects members, so their checks are red for a while

@@ -121,7 +121,11 @@ func declareStore(o *v1alpha1.Store) switchover.DeclareStore {
 	for _, m := range o.Spec.Members {
 		d.Members = append(d.Members, m.Center)
 	}
+	for _, m := range o.Spec.Maintenance {
+		d.Maintenance = append(d.Maintenance, m.Center)
+	}
 	slices.Sort(d.Members)
+	slices.Sort(d.Maintenance)
 	return d
 }
 

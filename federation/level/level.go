@@ -30,6 +30,7 @@
 //   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
 //     Registries. Every command may name its actor.
 //   - metadata.ownerReferences take effect when an owner is deleted.
+//   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.
 //
 // All new features of a release have the same, next level.

@@ -59,6 +59,7 @@ var (
 
 	gaugeStoreChecks = number("server_store_checks", "Checks of a store with keepers, by light.", "store", "light")
 	gaugeStoreLag    = number("server_store_lag_seconds", "The age of the oldest write that a standby lacks; only while it is up.", "store", "member")
+	gaugeStoreCare   = number("server_store_maintenance_timestamp_seconds", "When the maintenance of a member began, unix time.", "store", "member", "state")
 	gaugeStorePause  = number("server_store_without_writes_seconds", "How long a store took no writes in its last switchover, by its own log.", "store")
 	gaugeStoreLost   = number("server_store_lost_transactions", "Transactions that only the old primary had in a store's last switchover.", "store")
 )
@@ -69,7 +70,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 		gaugeHasLeader, gaugeLeaderless, gaugeEnrolled, gaugeDiskFull, gaugeVotersAll, gaugeVotersHere, gaugeBehind, gaugeFeedsAll,
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
 		gaugeShifts, gaugeObjects, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
-		gaugeStoreChecks, gaugeStoreLag, gaugeStorePause, gaugeStoreLost,
+		gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost,
 	} {
 		out <- d
 	}
@@ -143,6 +144,11 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 		gauge(gaugeStoreChecks, float64(store.Green), store.Name, "green")
 		for member, lag := range store.Lags {
 			gauge(gaugeStoreLag, lag.Seconds(), store.Name, member)
+		}
+		for member, m := range store.Maintenance {
+			if !m.Since.IsZero() {
+				gauge(gaugeStoreCare, float64(m.Since.Unix()), store.Name, member, m.State)
+			}
 		}
 		if store.WithoutWrites != nil {
 			gauge(gaugeStorePause, store.WithoutWrites.Seconds(), store.Name)

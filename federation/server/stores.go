@@ -74,6 +74,8 @@ type StoreStatus struct {
 	Green  int      `json:"green"`
 	// Lags has the lag of each standby that is up, by center.
 	Lags map[string]time.Duration `json:"lags,omitempty"`
+	// Maintenance has the members that are in maintenance or should be, by center.
+	Maintenance map[string]answers.StoreMaintenance `json:"maintenance,omitempty"`
 	// WithoutWrites and Lost are from the store's last switchover. They are nil until they are measured.
 	WithoutWrites *time.Duration `json:"withoutWrites,omitempty"`
 	Lost          *uint64        `json:"lost,omitempty"`
@@ -90,7 +92,7 @@ func (s *Core) storeStatuses() (all []StoreStatus) {
 
 func storeStatus(e stores.Evidence) StoreStatus {
 	state := stores.State(e)
-	status := StoreStatus{Name: state.Name, Red: stores.Red(state.Checks), Lags: map[string]time.Duration{}}
+	status := StoreStatus{Name: state.Name, Red: stores.Red(state.Checks), Lags: map[string]time.Duration{}, Maintenance: map[string]answers.StoreMaintenance{}}
 	for _, c := range state.Checks {
 		switch c.Light {
 		case answers.Yellow:
@@ -102,6 +104,9 @@ func storeStatus(e stores.Evidence) StoreStatus {
 	for _, m := range state.Members {
 		if m.Role == answers.RoleStandby && (m.State == answers.MemberClosed || m.State == answers.MemberOpen) {
 			status.Lags[m.Center] = m.Lag
+		}
+		if m.Maintenance != nil {
+			status.Maintenance[m.Center] = *m.Maintenance
 		}
 	}
 	if n := len(e.Moves); n > 0 {

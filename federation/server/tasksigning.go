@@ -135,6 +135,10 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 	if by := view.Ownership().Switchovers[task.Order.Switchover]; by != nil && by.UID == task.Order.UID {
 		task.Planned = by.Mode == switchover.Planned
 	}
+	if m := declared.Spec.MaintenanceOf(member); m != nil {
+		// A store is locked while a switchover moves it. The orders of a restore count as those of a Disaster.
+		task.Maintenance, task.Urgent = m.Since.Time, !task.Planned && (owned.Lock != "" || owned.Restored) && task.Order.Token > 0
+	}
 	return task, nil
 }
 

@@ -46,6 +46,8 @@ type checker struct {
 	Evidence
 	// primary is the member with which the others are compared. Its findings may be outdated.
 	primary Member
+	// disaster says that the checks are for a Disaster.
+	disaster bool
 }
 
 func check(member, name, light, finding, remedy string) answers.StoreCheck {
@@ -60,7 +62,7 @@ func (c checker) ofMember(m Member) (all []answers.StoreCheck) {
 	for _, own := range m.Findings.GetChecks() {
 		all = append(all, check(m.Center, printable(own.GetName()), lights[own.GetLight()], printable(own.GetFinding()), printable(own.GetRemedy())))
 	}
-	return slices.Concat(all, c.differences(m), c.equalSettings(m))
+	return slices.Concat(all, c.maintenanceChecks(m), c.differences(m), c.equalSettings(m))
 }
 
 // differences returns a red check for each reason why a member can't copy from the primary.
@@ -165,7 +167,7 @@ func (c checker) enoughMembers() []answers.StoreCheck {
 	if needed == 1 {
 		return nil
 	}
-	missing := c.centers(func(m Member) bool { return !m.up() || len(c.differences(m)) > 0 })
+	missing := c.centers(func(m Member) bool { return !c.takesPart(m) || len(c.differences(m)) > 0 })
 	ready := len(c.Members) - len(missing)
 	finding := fmt.Sprintf("%d of %d members are ready, and a commit needs %d", ready, len(c.Members), needed)
 	remedy := "repair " + strings.Join(missing, ", ")

@@ -15,7 +15,7 @@ var hitByDisaster = []string{fence.CheckRole, fence.CheckReplication, fence.Chec
 // plannedOnly has the checks that can refuse a planned switchover, but never a Disaster.
 var plannedOnly = []string{
 	fence.CheckErrant, fence.CheckConflicts, fence.CheckArchive, fence.CheckUnlogged, fence.CheckSlots, fence.CheckConnections, fence.CheckEvents,
-	fence.CheckFilters, fence.CheckMaintenance, checkEqual,
+	fence.CheckFilters, fence.CheckMaintenance, fence.CheckForeign, checkEqual,
 }
 
 // ofAnyMember has the checks that refuse a planned switchover at every member. The target catches up from the member with the highest position,
@@ -67,7 +67,7 @@ func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
 		m := &e.Members[i]
 		m.survives = m.Center != move.Primary || m.Center == move.ToPrimary
 	}
-	c := checker{Evidence: e, primary: e.member(move.Primary)}
+	c := checker{Evidence: e, primary: e.member(move.Primary), disaster: true}
 	all := c.ofStore()
 	for _, m := range e.Members {
 		all = append(all, c.ofMember(m)...)
@@ -75,6 +75,7 @@ func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
 	all = yellowIf(all, func(found answers.StoreCheck) bool {
 		return found.Member != "" && (found.Member != move.ToPrimary || slices.Contains(hitByDisaster, found.Name) || slices.Contains(plannedOnly, found.Name))
 	})
+	all = c.despiteMaintenance(all, e.member(move.ToPrimary))
 	if move.Primary == move.ToPrimary {
 		return all
 	}
@@ -112,11 +113,16 @@ func (c checker) proof(move Move) []answers.StoreCheck {
 	spec := &c.Store.Spec
 	confirmed := slices.ContainsFunc(move.Spec.OldPrimaries, func(p v1alpha1.OldPrimary) bool { return p.Store == move.Store })
 	closed := c.Store.Status.State == v1alpha1.StoreClosed // an earlier switchover may have the proof
-	if c.primary.up() || spec.HoldsPermit || spec.Driver() == v1alpha1.DriverQuorum || confirmed || closed {
+	inMaintenance := spec.MaintenanceOf(move.Primary) != nil
+	if c.primary.up() || spec.HoldsPermit && !inMaintenance || spec.Driver() == v1alpha1.DriverQuorum || confirmed || closed {
 		return nil
 	}
+	why := "holds no permit"
+	if spec.HoldsPermit {
+		why = "is in maintenance, in which the end of its permit proves nothing"
+	}
 	return []answers.StoreCheck{check(move.Primary, checkProof, answers.Yellow,
-		"it doesn't answer and holds no permit, so the switchover will wait for its fence",
+		"it doesn't answer and "+why+", so the switchover will wait for its fence",
 		"make sure that it is powered off, and confirm that in spec.oldPrimaries of a new Switchover")}
 }
 

@@ -23,7 +23,7 @@ func State(e Evidence) answers.Store {
 		state.Light = worst(state.Checks)
 	}
 	for _, m := range e.Members {
-		member := answers.StoreMember{Center: m.Center, Cluster: m.Cluster, Role: answers.RoleStandby}
+		member := answers.StoreMember{Center: m.Center, Cluster: m.Cluster, Role: answers.RoleStandby, Maintenance: e.maintenance(m)}
 		if m.Center == s.Status.Primary {
 			member.Role = answers.RolePrimary
 		}

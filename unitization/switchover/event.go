@@ -25,6 +25,8 @@ type (
 		Synchronous bool
 		HoldsPermit bool
 		Elects      bool
+		// Maintenance lists the members that are in maintenance, sorted.
+		Maintenance []string
 	}
 	// RetireStore removes a store that no switchover moves.
 	RetireStore struct{ Store string }

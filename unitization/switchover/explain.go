@@ -100,6 +100,9 @@ func (s State) lacksPrimary(sw *Switchover, move StoreMove, store *Store) string
 	case sw.Mode == Planned:
 		return "the old primary " + move.Primary + " (repair its driver or its agent; if it can't be reached, abort, and " +
 			"declare a Disaster)"
+	case store.HoldsPermit && !store.permitCloses():
+		return "the old primary " + move.Primary + " (it is in maintenance, so a server that no permit ends may run there: restart its keeper " +
+			"and its agent, or make sure that it is powered off, and confirm it in spec.oldPrimaries of another Disaster)"
 	case store.HoldsPermit:
 		return "the old primary " + move.Primary + ", or the end of its permit"
 	}

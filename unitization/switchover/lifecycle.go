@@ -50,6 +50,9 @@ func (d *draft) approve(e Approve) []Problem {
 	if problems := d.check(sw); len(problems) > 0 {
 		return problems
 	}
+	if problems := d.checkMaintenance(sw); len(problems) > 0 {
+		return problems
+	}
 	d.supersede(sw)
 	d.takeOver(sw)
 	sw = d.editSwitchover(e.Name)

@@ -66,6 +66,8 @@ type Store struct {
 	// Elects says that the members elect their own leader, and that a fence is a write of the store itself. So a fence that a majority
 	// has stored closes every member, also one that is out of reach (rule 17).
 	Elects bool `json:",omitempty"`
+	// Maintenance lists the members that are in maintenance, sorted.
+	Maintenance []string `json:",omitempty"`
 	// Primary is the member that takes writes. While the store is closed, it is the last one that did.
 	Primary string
 	// Accepting says whether the primary may get a permit.

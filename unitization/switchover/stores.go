@@ -19,14 +19,14 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 			return problem("spec.primary", e.Primary, "is none of the members")
 		}
 		d.Stores = put(d.Stores, e.Store, &Store{Members: members, Synchronous: e.Synchronous,
-			HoldsPermit: e.HoldsPermit, Elects: e.Elects, Primary: e.Primary, Accepting: true})
+			HoldsPermit: e.HoldsPermit, Elects: e.Elects, Maintenance: e.Maintenance, Primary: e.Primary, Accepting: true})
 		if d.Restored != nil { // if the store existed after the backup was made, its members know more than this state
 			d.closeRestored(e.Store)
 		}
 		return nil
 	}
 	same := slices.Equal(members, have.Members) && e.Synchronous == have.Synchronous &&
-		e.HoldsPermit == have.HoldsPermit && e.Elects == have.Elects
+		e.HoldsPermit == have.HoldsPermit && e.Elects == have.Elects && slices.Equal(e.Maintenance, have.Maintenance)
 	switch {
 	case same:
 		return nil
@@ -41,6 +41,7 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 	}
 	store := d.editStore(e.Store)
 	store.Members, store.Synchronous, store.HoldsPermit, store.Elects = members, e.Synchronous, e.HoldsPermit, e.Elects
+	store.Maintenance = e.Maintenance
 	return nil
 }
 
@@ -134,7 +135,7 @@ func (d *draft) fenced(sw *Switchover, move StoreMove) bool {
 func (d *draft) closed(sw *Switchover, move StoreMove) bool {
 	store := d.Stores[move.Store]
 	reported := d.primaryReported(sw, move)
-	ended := sw.Mode == Disaster && store.HoldsPermit && sw.WaitedOut
+	ended := sw.Mode == Disaster && store.permitCloses() && sw.WaitedOut
 	confirmed := sw.Mode == Disaster && sw.Facts[move.Store] != 0
 	return reported || store.Fenced || ended || confirmed || d.outvoted(sw, move) || d.broken.has(brokenFenceWithoutPrimary)
 }
@@ -161,7 +162,7 @@ func (d *draft) recordFence(sw *Switchover) {
 	for _, move := range sw.Plan.Stores {
 		reported := d.primaryReported(sw, move)
 		store := d.editStore(move.Store)
-		ended := store.HoldsPermit && sw.WaitedOut
+		ended := store.permitCloses() && sw.WaitedOut
 		if sw.Facts[move.Store] == BreakGlass && !reported && !store.Fenced && !ended && !d.outvoted(sw, move) {
 			store.TwoWritersPossible = sw.Name
 		}

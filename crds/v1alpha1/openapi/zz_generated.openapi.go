@@ -135,6 +135,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.LossEstimate{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LossEstimate(ref),
 		v1alpha1.LostWrites{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref),
 		v1alpha1.MeasuredStore{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref),
+		v1alpha1.MemberMaintenance{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_MemberMaintenance(ref),
 		v1alpha1.Mirror{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref),
 		v1alpha1.Move{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Move(ref),
 		v1alpha1.NacosRegistry{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_NacosRegistry(ref),
@@ -5664,6 +5665,43 @@ func schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref common.ReferenceCal
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_MemberMaintenance(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "MemberMaintenance puts one member of a store into maintenance.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"center": {
+						SchemaProps: spec.SchemaProps{
+							Description: "center is the member's center.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"since": {
+						SchemaProps: spec.SchemaProps{
+							Description: "since is when the maintenance began. Pentad warns when it lasts longer than four hours.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason tells other operators who works on the member, and why. It is one line of at most 200 bytes.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"center", "since"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -8378,12 +8416,33 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallbac
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
+					"maintenance": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"center",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "maintenance lists the members whose databases an administrator may stop, upgrade and configure. Their keepers don't restart, repoint, rewind or copy them. A planned switchover from or to such a member is refused, and a Disaster is not. Use \"pentad store maintenance\", which waits until the keepers have confirmed the change.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.MemberMaintenance{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 				Required: []string{"members", "primary"},
 			},
 		},
 		Dependencies: []string{
-			metav1.Duration{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.MemberMaintenance{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName()},
 	}
 }
 
@@ -8447,7 +8506,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if the members have keepers.",
+							Description: "conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if the members have keepers, and KeepersInCharge after the first maintenance.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

@@ -1,0 +1,31 @@
+package switchover
+
+import (
+	"fmt"
+	"slices"
+)
+
+// permitCloses reports whether the primary is closed for certain when its permit has ended. During a maintenance, an administrator may have
+// stopped the keeper and started the server by hand, and no fuse ends that server (rule 46 of stores).
+func (s *Store) permitCloses() bool {
+	if s.Restored { // any member may be the primary
+		return s.HoldsPermit && len(s.Maintenance) == 0
+	}
+	return s.HoldsPermit && !slices.Contains(s.Maintenance, s.Primary)
+}
+
+// checkMaintenance refuses a planned switchover whose old or new primary is in maintenance.
+func (d *draft) checkMaintenance(sw *Switchover) (problems []Problem) {
+	if sw.Mode == Disaster {
+		return nil
+	}
+	for i, move := range sw.Plan.Stores {
+		for _, member := range d.Stores[move.Store].Maintenance {
+			if member == move.Primary || member == move.Target {
+				problems = append(problems, problem(fmt.Sprintf("status.storePlan[%d]", i), move.Store,
+					"member %s is in maintenance, so only a Disaster can move the store: run `pentad store maintenance end %s` first", member, move.Store)...)
+			}
+		}
+	}
+	return problems
+}
