@@ -30,6 +30,9 @@ const (
 // errNoQuorum means that the member doesn't answer, or can't reach a majority. The request may still take effect.
 var errNoQuorum = errors.New("doesn't answer, or has no quorum")
 
+// errLearner means that the member doesn't vote, and serves neither writes nor linearizable reads.
+var errLearner = errors.New("is a learner")
+
 // client talks to exactly one member, through etcd's gRPC API. It repeats a request only after etcd has refused its login, because the
 // fence relies on a role being created at most once.
 type client struct {
@@ -125,6 +128,12 @@ func (c *client) explain(err error) error {
 	if err == nil {
 		return nil
 	}
+	switch status.Convert(err).Message() {
+	case rpctypes.ErrorDesc(rpctypes.ErrGRPCNotSupportedForLearner): // etcd 3.4 sends it with the code Unavailable
+		return fmt.Errorf("etcd at %s %w", c.endpoint, errLearner)
+	case "auth: revision in header is old": // early releases of 3.4 and 3.5 don't translate it
+		err = rpctypes.ErrGRPCAuthOldRevision
+	}
 	// If the server notices the deadline before the client does, etcd 3.4 answers with the code Unknown and the text of Go's error.
 	if s := status.Convert(err); s.Code() == codes.Unavailable || s.Code() == codes.DeadlineExceeded || s.Message() == context.DeadlineExceeded.Error() {
 		return fmt.Errorf("etcd at %s %w: %s", c.endpoint, errNoQuorum, s.Message())
@@ -132,6 +141,8 @@ func (c *client) explain(err error) error {
 	switch err = rpctypes.Error(err); {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return fmt.Errorf("etcd at %s: %w: the user %q must read and write the key, and needs the role root with writers", c.endpoint, err, c.login.User)
+	case errors.Is(err, rpctypes.ErrNoSpace) || errors.Is(err, rpctypes.ErrCorrupt):
+		return fmt.Errorf("etcd at %s: %w: %s", c.endpoint, err, alarmRemedy)
 	case errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrUserEmpty):
 		return fmt.Errorf("etcd at %s: %w: check quorum.user and quorum.passwordFile", c.endpoint, err)
 	}

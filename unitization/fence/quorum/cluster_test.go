@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -42,6 +43,8 @@ type cluster struct {
 	members []*member
 	// peers is the value of --initial-cluster.
 	peers string
+	// flags are added to the command of each member.
+	flags []string
 
 	mu sync.Mutex
 	// isolated is the member that is cut off, or nil. links ends all requests between members when the network changes.
@@ -59,10 +62,10 @@ type member struct {
 	losses []fence.Loss
 }
 
-// startCluster starts one member for each letter of names.
-func startCluster(t *testing.T, names string, writers *Writers) *cluster {
+// startCluster starts one member for each letter of names, with further flags.
+func startCluster(t *testing.T, names string, writers *Writers, flags ...string) *cluster {
 	suite.Need(t, suite.Command("etcd", "etcd-server"))
-	c := &cluster{t: t}
+	c := &cluster{t: t, flags: flags}
 	c.isolate(nil)
 	var peers []string
 	for name := range strings.SplitSeq(names, "") {
@@ -99,7 +102,7 @@ func (c *cluster) newDriver(m *member, cfg Config) *Driver {
 	return d
 }
 
-func (c *cluster) start(m *member) {
+func (c *cluster) start(m *member, flags ...string) {
 	output, err := os.Create(filepath.Join(m.dir, "log"))
 	must(c.t, err)
 	defer output.Close()
@@ -107,6 +110,7 @@ func (c *cluster) start(m *member) {
 		"--listen-client-urls=http://"+m.client, "--advertise-client-urls=http://"+m.client,
 		"--listen-peer-urls=http://"+m.peer, "--initial-advertise-peer-urls=http://"+m.proxy,
 		"--heartbeat-interval=100", "--election-timeout=1000", "--pre-vote", "--bcrypt-cost=4", "--unsafe-no-fsync")
+	cmd.Args = slices.Concat(cmd.Args, c.flags, flags)
 	cmd.Stdout, cmd.Stderr = output, output
 	must(c.t, cmd.Start())
 	m.kill = func() {

@@ -128,9 +128,10 @@ func TestAPlannedMoveStopsTheWritersAndLosesNothing(t *testing.T) {
 		t.Error("a writer that was connected before the fence still writes")
 	}
 	c.order(fence.Order{Action: fence.CatchUp, Member: "b", Token: 2, Position: position}, c.members...)
+	root := c.connect(a, "root")
 	eventually(t, func() error { // on a busy machine, one attempt to move the leader may fail
 		c.order(fence.Order{Action: fence.Promote, Member: "b", Token: 3}, c.members...)
-		if status, err := app.Status(within(t, patience), a.client); err != nil || status.Leader != b.id {
+		if status, err := root.Status(within(t, patience), a.client); err != nil || status.Leader != b.id {
 			return errors.Join(errors.New("the new primary is not the leader"), err)
 		}
 		return nil

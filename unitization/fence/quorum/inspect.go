@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -32,42 +33,106 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	ctx, cancel := context.WithTimeout(ctx, inspectWithin)
 	defer cancel()
 	e, err := d.read(ctx)
-	var status *pb.StatusResponse
-	if err == nil {
-		status, err = pb.NewMaintenanceClient(d.etcd.conn).Status(ctx, &pb.StatusRequest{})
-	}
 	if err != nil {
 		return fence.Evidence{Checks: []fence.Check{failed(fence.CheckServer, err)}}
 	}
-	self, role := status.GetHeader().GetMemberId(), "a follower"
-	if status.Leader == self {
-		role = "the leader"
+	evidence := fence.Evidence{Lineage: strconv.FormatUint(e.clusterID, 16), Instance: strconv.FormatUint(e.memberID, 16)}
+	add := func(checks ...fence.Check) { evidence.Checks = append(evidence.Checks, checks...) }
+	status, err := pb.NewMaintenanceClient(d.etcd.conn).Status(ctx, &pb.StatusRequest{})
+	switch {
+	case errors.Is(err, rpctypes.ErrPermissionDenied): // etcd 3.6.0 and 3.5.28 began to need root for it, and later releases don't
+		add(green(fence.CheckServer, "etcd has a quorum, and shows its version only to root"))
+	case err != nil:
+		return fence.Evidence{Checks: []fence.Check{failed(fence.CheckServer, err)}}
+	default:
+		role, parts := "a follower", strings.Split(status.Version, ".")
+		if status.Leader == e.memberID {
+			role = "the leader"
+		}
+		add(green(fence.CheckServer, "etcd %s has a quorum, and this member is %s", status.Version, role))
+		evidence.Version = strings.Join(parts[:min(2, len(parts))], ".")
 	}
-	checks := []fence.Check{green(fence.CheckServer, "etcd %s has a quorum, and this member is %s", status.Version, role), checkAlarms(status)}
+	add(d.checkAlarms(ctx, status), d.checkPrivileges(ctx))
 	if task.Self != "" {
-		checks = append(checks, d.checkKey(e, task.Order), d.checkMembers(ctx, len(task.Members)))
+		voters, err := d.voters(ctx)
+		if err == nil {
+			// --force-new-cluster keeps the cluster's id, so only this list shows that a member was split off.
+			evidence.Settings = map[string]string{"voting members": strings.Join(voters, ",")}
+		}
+		add(d.checkKey(e, task.Order), d.checkMembers(len(voters), len(task.Members), err))
 	}
-	parts := strings.Split(status.Version, ".")
-	return fence.Evidence{
-		Checks: append(checks, d.checkFence(ctx, e)), Version: strings.Join(parts[:min(2, len(parts))], "."),
-		Lineage: strconv.FormatUint(status.GetHeader().GetClusterId(), 16), Instance: strconv.FormatUint(self, 16),
+	add(d.checkFence(ctx, e))
+	// A simple token has one dot, and a JWT has two.
+	if session := d.etcd.session.Load(); d.cfg.Writers != nil && session != nil && strings.Count(*session, ".") == 2 {
+		add(outdatesTokens)
 	}
+	return evidence
 }
+
+// outdatesTokens is the check for etcd's --auth-token jwt. A JWT contains the revision of etcd's users and roles, which each move changes.
+var outdatesTokens = problem(fence.CheckSessions, fence.Yellow,
+	"a switchover changes roles, which outdates the JWTs of all clients of this etcd: their reads and writes fail until they log in again",
+	`make sure that all clients log in again after "etcdserver: revision of auth store is old", as etcd's Go client does; or use --auth-token simple`)
+
+const alarmRemedy = "remove the cause, such as a full quota, and run etcdctl alarm disarm"
 
 // failed is the check for a request that has failed.
 func failed(name string, err error) fence.Check {
-	if errors.Is(err, errNoQuorum) {
-		return problem(name, fence.Red, err.Error(), "start this member, and connect it to a majority of the members")
+	remedy := "correct the block quorum in the keeper's configuration, or the account in etcd"
+	switch {
+	case errors.Is(err, errNoQuorum):
+		remedy = "start this member, and connect it to a majority of the members"
+	case errors.Is(err, errLearner):
+		remedy = "run etcdctl member promote, or remove this member from the Store"
+	case errors.Is(err, rpctypes.ErrCorrupt):
+		remedy = "replace the member that etcdctl alarm list names, and run etcdctl alarm disarm"
 	}
-	return problem(name, fence.Red, err.Error(), "correct the block quorum in the keeper's configuration, or the account in etcd")
+	return problem(name, fence.Red, err.Error(), remedy)
 }
 
-func checkAlarms(status *pb.StatusResponse) fence.Check {
-	if len(status.Errors) > 0 {
-		return problem(fence.CheckDisk, fence.Red, "etcd can't write a fence: "+strings.Join(status.Errors, "; "),
-			"remove the cause, such as a full quota, and run etcdctl alarm disarm")
+// unread is the check for a failed request that no step needs.
+func (d *Driver) unread(name, what string, err error) fence.Check {
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return problem(name, fence.Yellow, "this release of etcd shows its "+what+" only to root", d.rootRemedy())
 	}
-	return green(fence.CheckDisk, "etcd has no alarm, and its database has %d kB", status.DbSize/1000)
+	return problem(name, fence.Yellow, fmt.Sprintf("can't read etcd's %s: %v", what, err), "read the log of this member")
+}
+
+func (d *Driver) rootRemedy() string {
+	return fmt.Sprintf("run etcdctl user grant-role %q root", d.cfg.User)
+}
+
+func (d *Driver) checkPrivileges(ctx context.Context) fence.Check {
+	const name = fence.CheckPrivileges
+	switch _, err := d.etcd.auth().RoleList(ctx, &pb.AuthRoleListRequest{}); {
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
+		return problem(name, fence.Yellow, "the driver's user lacks the role root, which newer releases of etcd need to move the leader", d.rootRemedy())
+	case err != nil:
+		return d.unread(name, "roles", err)
+	}
+	return green(name, "the driver may change roles and move the leader")
+}
+
+// checkAlarms takes the alarms from status. If that is nil, it asks for them, which costs an entry in etcd's log.
+func (d *Driver) checkAlarms(ctx context.Context, status *pb.StatusResponse) fence.Check {
+	const name = fence.CheckDisk
+	alarms := status.GetErrors()
+	if status == nil {
+		list, err := pb.NewMaintenanceClient(d.etcd.conn).Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
+		if err != nil {
+			return d.unread(name, "alarms", err)
+		}
+		for _, alarm := range list.Alarms {
+			alarms = append(alarms, alarm.String())
+		}
+	}
+	switch {
+	case len(alarms) > 0:
+		return problem(name, fence.Red, "etcd can't write a fence: "+strings.Join(alarms, "; "), alarmRemedy)
+	case status == nil:
+		return green(name, "etcd has no alarm")
+	}
+	return green(name, "etcd has no alarm, and its database has %d kB", status.DbSize/1000)
 }
 
 func (d *Driver) checkKey(e entry, order fence.Order) fence.Check {
@@ -87,15 +152,25 @@ func (d *Driver) checkKey(e entry, order fence.Order) fence.Check {
 	return green(fence.CheckRole, "%s", finding)
 }
 
-func (d *Driver) checkMembers(ctx context.Context, declared int) fence.Check {
+// voters returns the sorted ids of the members that are no learners.
+func (d *Driver) voters(ctx context.Context) (ids []string, _ error) {
 	list, err := pb.NewClusterClient(d.etcd.conn).MemberList(ctx, &pb.MemberListRequest{})
-	if err != nil {
-		return failed(fence.CheckReplication, err)
+	for _, m := range list.GetMembers() {
+		if !m.IsLearner {
+			ids = append(ids, strconv.FormatUint(m.ID, 16))
+		}
 	}
-	voters := len(slices.DeleteFunc(list.Members, func(m *pb.Member) bool { return m.IsLearner }))
+	slices.Sort(ids)
+	return ids, err
+}
+
+func (d *Driver) checkMembers(voters, declared int, err error) fence.Check {
+	if err != nil {
+		return d.unread(fence.CheckReplication, "members", err)
+	}
 	if voters != declared {
 		return problem(fence.CheckReplication, fence.Yellow, fmt.Sprintf("etcd has %d voting members, but the Store has %d", voters, declared),
-			"make sure that a majority of both is left after the loss of any one region")
+			"make sure that all members of the Store are in one etcd cluster, and that a majority of both is left after the loss of any one region")
 	}
 	return green(fence.CheckReplication, "a majority of the %d members has each acknowledged write", voters)
 }

@@ -16,7 +16,8 @@ func (d *Driver) read(ctx context.Context) (entry, error) {
 	if err != nil {
 		return entry{}, err
 	}
-	e := entry{record: record{State: closed}, revision: answer.GetHeader().GetRevision()}
+	header := answer.GetHeader()
+	e := entry{record: record{State: closed}, revision: header.GetRevision(), clusterID: header.GetClusterId(), memberID: header.GetMemberId()}
 	if len(answer.Kvs) == 0 {
 		return e, nil
 	}

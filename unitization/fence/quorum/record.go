@@ -64,6 +64,8 @@ type entry struct {
 	record
 	// modified is the revision of the key's last change, or 0 if the key is missing. revision is the revision of the whole store.
 	modified, revision int64
+	// clusterID and memberID identify the member that has answered.
+	clusterID, memberID uint64
 }
 
 // position returns the revision of the fence while the store is closed. So all members report the same position, although users
