@@ -59,6 +59,8 @@ type node struct {
 	API   string `json:"api_url"`
 	Host  string `json:"host"`
 	Port  uint16 `json:"port"`
+	// PendingRestart says that a setting has changed, and takes effect at the next start.
+	PendingRestart bool `json:"pending_restart"`
 }
 
 type settings struct {
@@ -79,6 +81,10 @@ type standby struct {
 // nowhere makes a standby cluster without a source: no socket can be in this folder. The host must not be empty, because Patroni would then
 // take the server at libpq's default socket as the source of a rewind.
 var nowhere = standby{Host: "/dev/null", Port: "1"}
+
+// sealed is nowhere for a former primary. Its restore_command replaces that of the nodes' own files. A server that finds its successor's
+// timeline in a shared archive may not start, and then nothing can count its last commits.
+var sealed = standby{Host: nowhere.Host, Port: nowhere.Port, RestoreCommand: "false fenced-by-pentad"}
 
 // standbyOf makes a standby cluster that copies from host:port.
 func standbyOf(address string) standby {
@@ -102,6 +108,19 @@ func (c cluster) leader() (node, error) {
 		return c.Nodes[i], nil
 	}
 	return node{}, errors.New("the Patroni cluster has no leader")
+}
+
+// leaderAPI returns host:port of the leader's REST API.
+func (c cluster) leaderAPI() (string, error) {
+	leader, err := c.leader()
+	if err != nil {
+		return "", err
+	}
+	parsed, err := url.Parse(leader.API)
+	if err != nil || parsed.Host == "" {
+		return "", fmt.Errorf("the node %q has the api_url %q: set restapi.connect_address", leader.Name, leader.API)
+	}
+	return parsed.Host, nil
 }
 
 // decodeCluster reads the answers to GET /cluster and GET /config.
@@ -143,6 +162,9 @@ func (a *api) setStandby(ctx context.Context, c cluster, s standby) error {
 		// An archive would move the position after a fence. The other members don't have the slot, and a delay would hold up CatchUp.
 		block["restore_command"], block["primary_slot_name"], block["recovery_min_apply_delay"] = nil, nil, nil
 	}
+	if s.RestoreCommand != "" {
+		block["restore_command"] = s.RestoreCommand
+	}
 	return a.patch(ctx, c, map[string]any{"standby_cluster": block})
 }
 
@@ -154,10 +176,8 @@ func (a *api) patch(ctx context.Context, c cluster, change map[string]any) error
 		return err
 	}
 	addresses := a.cfg.Addresses
-	if leader, err := c.leader(); err == nil {
-		if parsed, err := url.Parse(leader.API); err == nil && parsed.Host != "" && !slices.Equal(addresses, []string{parsed.Host}) {
-			addresses = append([]string{parsed.Host}, addresses...)
-		}
+	if leader, err := c.leaderAPI(); err == nil && !slices.Equal(addresses, []string{leader}) {
+		addresses = append([]string{leader}, addresses...)
 	}
 	var errs []error
 	for _, address := range addresses {
@@ -167,6 +187,15 @@ func (a *api) patch(ctx context.Context, c cluster, change map[string]any) error
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+// restartLeader restarts the leader's database. Patroni goes on with it if the request times out.
+func (a *api) restartLeader(ctx context.Context, c cluster) error {
+	address, err := c.leaderAPI()
+	if err == nil {
+		_, err = a.send(ctx, http.MethodPost, address, "/restart", nil)
+	}
+	return err
 }
 
 // errRefused means that Patroni doesn't accept the driver's account.

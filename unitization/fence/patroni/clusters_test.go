@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -42,10 +43,14 @@ type site struct {
 	// members are all sites. losses are the losses that the driver has stored.
 	members []fence.Member
 	losses  []fence.Loss
+	// parameters are added to PostgreSQL's parameters in the dynamic configuration, and local to the block postgresql of the node's file.
+	parameters, local block
 }
 
-// startSites starts etcd, a primary cluster with the table writes, and a standby cluster.
-func startSites(t *testing.T) (a, b *site) {
+type block = map[string]any
+
+// startSites starts etcd, a primary cluster with the table writes, and a standby cluster. The options change each site before its start.
+func startSites(t *testing.T, options ...func(*site)) (a, b *site) {
 	binDir, err := local.Find()
 	suite.Need(t, err, suite.Command("patroni", "patroni and python3-etcd"), suite.Command("etcd", "etcd-server"))
 	dcs, peer := loopback.Address(t), "http://"+loopback.Address(t)
@@ -57,11 +62,11 @@ func startSites(t *testing.T) (a, b *site) {
 		_ = etcd.Wait()
 	})
 
-	a = newSite(t, "a", dcs, binDir, nil)
+	a = newSite(t, "a", dcs, binDir, nil, options)
 	a.start()
 	setup := strings.ReplaceAll(setupFromManual(t), "'PASSWORD'", "'"+password+"'") + "CREATE TABLE writes (id int PRIMARY KEY)"
 	eventually(t, func() error { return a.exec(setup) })
-	b = newSite(t, "b", dcs, binDir, a)
+	b = newSite(t, "b", dcs, binDir, a, options)
 	b.start()
 	a.members = []fence.Member{{Name: "a", Address: a.database}, {Name: "b", Address: b.database}}
 	b.members = a.members
@@ -74,7 +79,7 @@ func setupFromManual(t *testing.T) string {
 	return string(regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(page)[1])
 }
 
-func newSite(t *testing.T, name, dcs, binDir string, source *site) *site {
+func newSite(t *testing.T, name, dcs, binDir string, source *site, options []func(*site)) *site {
 	owner, err := local.Owner()
 	must(t, err)
 	dir, err := os.MkdirTemp("", "patroni") // the owner can't enter t.TempDir
@@ -84,11 +89,16 @@ func newSite(t *testing.T, name, dcs, binDir string, source *site) *site {
 	t.Cleanup(func() {
 		if s.kill(); t.Failed() {
 			text, _ := os.ReadFile(filepath.Join(dir, "log"))
-			t.Logf("the end of the log of %s:\n%s", name, text[max(0, len(text)-2500):])
+			t.Logf("the end of the log of %s:\n%s", name, text[max(0, len(text)-5000):])
 		}
 		_ = os.RemoveAll(dir)
 	})
 
+	s.parameters = block{"fsync": "off", "shared_buffers": "16MB", "unix_socket_directories": dir, "autovacuum": "off"}
+	s.local = block{}
+	for _, option := range options {
+		option(s)
+	}
 	s.writeConfig(source)
 	passwordFile := filepath.Join(dir, "password")
 	must(t, os.WriteFile(passwordFile, []byte(password), 0o600))
@@ -97,30 +107,28 @@ func newSite(t *testing.T, name, dcs, binDir string, source *site) *site {
 		Database: Database{Login: access.Login{User: "pentad", PasswordFile: passwordFile}}, Allow: []string{"127.0.0.1/32"},
 	}, fence.Site{})
 	must(t, err)
+	t.Cleanup(s.driver.Close)
 	return s
 }
 
 // writeConfig writes Patroni's file. With a source, Patroni creates a standby cluster.
 func (s *site) writeConfig(source *site) {
-	type block = map[string]any
-	dynamic := block{"ttl": 60, "loop_wait": 1, "retry_timeout": 10, "postgresql": block{
-		"use_pg_rewind": true, "parameters": block{"fsync": "off", "shared_buffers": "16MB", "unix_socket_directories": s.dir, "autovacuum": "off"},
-	}}
+	dynamic := block{"ttl": 60, "loop_wait": 1, "retry_timeout": 10, "postgresql": block{"use_pg_rewind": true, "parameters": s.parameters}}
 	if source != nil {
 		host, port, _ := net.SplitHostPort(source.database)
 		dynamic["standby_cluster"] = block{"host": host, "port": port}
 	}
 	account := func(name string) block { return block{"username": name, "password": password} }
+	maps.Copy(s.local, block{
+		"listen": s.database, "connect_address": s.database, "data_dir": filepath.Join(s.dir, "data"), "bin_dir": s.binDir, "pgpass": filepath.Join(s.dir, "pgpass"),
+		"authentication": block{"superuser": account("postgres"), "replication": account("replicator")},
+		"pg_hba":         []string{"host all all 127.0.0.1/32 scram-sha-256", "host replication all 127.0.0.1/32 scram-sha-256"},
+		"basebackup":     []any{"no-sync", block{"checkpoint": "fast"}},
+	})
 	config, err := json.Marshal(block{
 		"scope": s.name, "name": s.name + "1", "etcd3": block{"host": s.dcs}, "watchdog": block{"mode": "off"},
 		"restapi":   block{"listen": s.api, "connect_address": s.api, "authentication": account("keeper")},
-		"bootstrap": block{"dcs": dynamic, "initdb": []string{"no-sync"}},
-		"postgresql": block{
-			"listen": s.database, "connect_address": s.database, "data_dir": filepath.Join(s.dir, "data"), "bin_dir": s.binDir, "pgpass": filepath.Join(s.dir, "pgpass"),
-			"authentication": block{"superuser": account("postgres"), "replication": account("replicator")},
-			"pg_hba":         []string{"host all all 127.0.0.1/32 scram-sha-256", "host replication all 127.0.0.1/32 scram-sha-256"},
-			"basebackup":     []any{"no-sync", block{"checkpoint": "fast"}},
-		},
+		"bootstrap": block{"dcs": dynamic, "initdb": []string{"no-sync"}}, "postgresql": s.local,
 	})
 	must(s.t, err)
 	must(s.t, os.WriteFile(filepath.Join(s.dir, "patroni.yaml"), config, 0o644))

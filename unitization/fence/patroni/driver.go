@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,6 +20,8 @@ const (
 	waitAtMost = 25 * time.Second
 	// pollEvery is the time between two looks at Patroni and the databases.
 	pollEvery = 100 * time.Millisecond
+	// blockedAtMost is how long a session may hold up the replay of the log during a switchover.
+	blockedAtMost = time.Second
 )
 
 // errPaused means that Patroni accepts changes, but doesn't act on them.
@@ -29,6 +33,7 @@ type Driver struct {
 	db  *databases
 	// unproved is set while Follow has seen no loss, but has no proof yet. Only steps use it.
 	unproved departure
+	unlogged unloggedSurvey
 	broken   breakage
 }
 
@@ -49,7 +54,7 @@ func New(cfg Config, _ fence.Site) (*Driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := &databases{cfg: cfg.Database}
+	db := &databases{cfg: cfg.Database, sessions: map[server]chan *pgx.Conn{}}
 	if db.tls, err = cfg.Database.TLS(); err != nil {
 		return nil, fmt.Errorf("database.%w", err)
 	}
@@ -59,8 +64,8 @@ func New(cfg Config, _ fence.Site) (*Driver, error) {
 	return &Driver{api: api, db: db}, nil
 }
 
-// Close has nothing to do, because the driver keeps no connections.
-func (d *Driver) Close() {}
+// Close implements fence.Database.
+func (d *Driver) Close() { d.db.keepOnly(nil) }
 
 // Prepare reports whether the cluster is a primary. It changes nothing: Patroni decides how its servers start.
 func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
@@ -78,6 +83,11 @@ type view struct {
 	writable []string
 	// unknown says why the leader or another running node could not be read. If it is set, state may be zero.
 	unknown error
+	// furthest is the highest position of all nodes, and read the number of nodes that have answered.
+	furthest fence.Position
+	read     int
+	// unstarted says that Patroni tries to start a server, and that no node listens.
+	unstarted bool
 }
 
 // look asks Patroni for its nodes, and then reads every node's database.
@@ -86,12 +96,20 @@ func (d *Driver) look(ctx context.Context) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	v := view{cluster: c}
+	d.db.keepOnly(c.Nodes)
+	v := view{cluster: c, unstarted: slices.ContainsFunc(c.Nodes, func(n node) bool { return n.State == "starting" || n.State == "start failed" })}
 	_, v.unknown = c.leader()
 	for _, n := range c.Nodes {
 		s, err := d.db.state(ctx, serverOf(n))
 		if err != nil && (n.leads() || !n.down()) {
 			v.unknown = errors.Join(v.unknown, fmt.Errorf("node %q: %w", n.Name, err))
+		}
+		v.unstarted = v.unstarted && errors.Is(err, syscall.ECONNREFUSED)
+		if err == nil {
+			v.read++
+		}
+		if s.position.Compare(v.furthest) > 0 {
+			v.furthest = s.position
 		}
 		if n.leads() {
 			v.leader, v.state = serverOf(n), s
@@ -113,9 +131,12 @@ func (d *Driver) Status(ctx context.Context) (bool, fence.Position, error) {
 }
 
 // await calls try with a new view until it returns nil. The error says what was missing last.
+//
+// While the leader lacks the step's token, await restarts it if its replay is blocked. That needs no grant, and ends every session.
 func (d *Driver) await(ctx context.Context, step fence.Step, part string, try func(view) error) error {
 	step.Doing(part, "")
 	var missing error
+	unblocked := time.Now()
 	for deadline := time.Now().Add(waitAtMost); ; {
 		v, err := d.look(ctx)
 		if err == nil {
@@ -124,10 +145,19 @@ func (d *Driver) await(ctx context.Context, step fence.Step, part string, try fu
 		if err == nil {
 			return nil
 		}
+		switch {
+		case v.Paused:
+			return fmt.Errorf("%w: %w", errPaused, err)
+		case !v.state.blocked || v.state.position.Epoch >= step.Order.Token:
+			unblocked = time.Now()
+		case time.Since(unblocked) > blockedAtMost:
+			step.Doing(part, "restarting the cluster's leader, because its replay is blocked")
+			err, unblocked = errors.Join(err, d.api.restartLeader(ctx, v.cluster)), time.Now()
+		}
 		if missing == nil || ctx.Err() == nil {
 			missing = err
 		}
-		if errors.Is(err, errPaused) || errors.Is(err, errRefused) || refused(err) || time.Now().After(deadline) {
+		if errors.Is(err, errRefused) || refused(err) || time.Now().After(deadline) {
 			return missing
 		}
 		step.Doing(part, missing.Error())
@@ -142,10 +172,10 @@ func (d *Driver) await(ctx context.Context, step fence.Step, part string, try fu
 // ask sets standby_cluster unless it has that value. It returns nil only if the view already shows the value.
 func (d *Driver) ask(ctx context.Context, v view, want standby) error {
 	switch {
-	case v.Paused && !d.broken.trustsPatroni.Active():
-		return errPaused
 	case v.settings.Standby == want:
 		return nil
+	case v.Paused && !d.broken.trustsPatroni.Active():
+		return errors.New("standby_cluster must change")
 	}
 	if err := d.api.setStandby(ctx, v.cluster, want); err != nil {
 		return err
@@ -155,19 +185,30 @@ func (d *Driver) ask(ctx context.Context, v view, want standby) error {
 
 // Fence makes the cluster a standby cluster without a source. It waits until no node accepts writes, and the leader's position stands.
 func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
-	return d.await(ctx, step, "close", func(v view) error {
-		switch err := d.ask(ctx, v, nowhere); {
-		case err != nil || d.broken.trustsPatroni.Active():
-			return err
-		case len(v.writable) > 0:
-			return fmt.Errorf("the nodes %q still accept writes: read Patroni's log", v.writable)
-		case v.unknown != nil:
-			return v.unknown
-		case !v.state.stands:
-			return errors.New("the cluster's leader still receives or replays its log")
-		}
-		return nil
-	})
+	return d.await(ctx, step, "close", func(v view) error { return d.close(ctx, v, v.fenced()) })
+}
+
+// fenced returns the block standby_cluster for a fence.
+func (c cluster) fenced() standby {
+	if !c.isStandby() || c.settings.Standby == sealed {
+		return sealed
+	}
+	return nowhere
+}
+
+// close asks for sealed or nowhere, and returns nil when that has taken effect.
+func (d *Driver) close(ctx context.Context, v view, want standby) error {
+	switch err := d.ask(ctx, v, want); {
+	case err != nil || d.broken.trustsPatroni.Active():
+		return err
+	case len(v.writable) > 0:
+		return fmt.Errorf("the nodes %q still accept writes: read Patroni's log", v.writable)
+	case v.unknown != nil:
+		return v.unknown
+	case !v.state.stands || v.state.sealed != (want == sealed):
+		return errors.New("the cluster's leader still receives or replays its log")
+	}
+	return nil
 }
 
 // closeIfOpen fences a cluster that has missed the order to fence. It leaves a standby cluster alone, because that may be in a rewind.
@@ -210,7 +251,11 @@ func (d *Driver) Promote(ctx context.Context, step fence.Step) error {
 	if err != nil || !v.isStandby() && v.state.open && v.state.position.Epoch == step.Order.Token {
 		return err
 	}
-	return d.Fence(ctx, step)
+	if err := d.closeIfOpen(ctx, step); err != nil {
+		return err
+	}
+	// PostgreSQL needs the archive to choose a timeline that no other member has used.
+	return d.await(ctx, step, "close", func(v view) error { return d.close(ctx, v, nowhere) })
 }
 
 // Open removes standby_cluster, waits until Patroni has promoted the leader, and writes the token. Under the token 0, it promotes nothing.

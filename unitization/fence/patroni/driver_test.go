@@ -16,8 +16,8 @@ import (
 // none is the position of all orders except CatchUp.
 var none fence.Position
 
-func startAdopted(t *testing.T) (a, b *site) {
-	a, b = startSites(t)
+func startAdopted(t *testing.T, options ...func(*site)) (a, b *site) {
+	a, b = startSites(t, options...)
 	a.obey(fence.Open, "a", 0, none)
 	b.obey(fence.Open, "a", 0, none)
 	return a, b
@@ -73,8 +73,8 @@ func TestAPlannedMoveLosesNothingAndAnAbortOpensThePrimaryAgain(t *testing.T) {
 }
 
 // startDiverged returns the clusters after a Disaster that hasn't reached a. b lacks the writes 2 and 3, and has the write 10.
-func startDiverged(t *testing.T, meanwhile func(a *site)) (a, b *site) {
-	a, b = startAdopted(t)
+func startDiverged(t *testing.T, meanwhile func(a *site), options ...func(*site)) (a, b *site) {
+	a, b = startAdopted(t, options...)
 	must(t, a.write(1))
 	b.wantWrites("1")
 	position := b.obey(fence.Fence, "", 2, none)
@@ -89,10 +89,10 @@ func startDiverged(t *testing.T, meanwhile func(a *site)) (a, b *site) {
 
 var openB = fence.Order{Action: fence.Open, Member: "b", Token: 4}
 
-func (s *site) wantThreeLost() {
+func (s *site) wantLost(n uint64) {
 	s.t.Helper()
-	if l := s.losses; len(l) != 1 || l[0].Transactions != 3 || l[0].Uncounted != "" || !l[0].First.Before(l[0].Last) {
-		s.t.Errorf("got the losses %+v, want one with three transactions", l)
+	if l := s.losses; len(l) != 1 || l[0].Transactions != n || l[0].Uncounted != "" || !l[0].First.Before(l[0].Last) {
+		s.t.Errorf("got the losses %+v, want one with %d transactions", l, n)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestAPrimaryThatIsCutOffStaysOpenAndIsCountedAndRewound(t *testing.T) {
 
 	a.obey(fence.Open, "b", 4, none)
 	a.wantWrites("1 10")
-	a.wantThreeLost()
+	a.wantLost(3)
 }
 
 // Patroni promotes a primary again after a crash. So both clusters have the timeline 2, and Patroni sees no need for a rewind.
@@ -119,7 +119,7 @@ func TestAPrimaryThatHasCrashedComesBackOpenAndNeedsANewCopy(t *testing.T) {
 	a.start()
 	eventually(t, func() error { return a.write(4) })
 	eventually(t, func() error { return contains(a.call(openB), "needs a new copy") })
-	if a.wantThreeLost(); a.write(5) == nil {
+	if a.wantLost(3); a.write(5) == nil {
 		t.Error("the old primary accepts a write after Follow")
 	}
 
@@ -172,6 +172,11 @@ func TestInspectNamesEachProblem(t *testing.T) {
 		eventually(t, func() error { return s.has(standing, name, light, finding) })
 	}
 	want(a, fence.CheckFence, fence.Yellow, "no fence")
+
+	b.configure(block{"pause": true})
+	want(b, fence.CheckSettings, fence.Red, "paused")
+	b.obey(fence.Open, "a", 0, none) // it follows already
+	b.configure(block{"pause": nil})
 
 	b.obey(fence.Fence, "", 2, none)
 	must(t, a.write(1))

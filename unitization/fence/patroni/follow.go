@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -47,6 +48,10 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 	})
 }
 
+// failsToStartFor is how long Patroni must have tried in vain to start a fenced cluster, before Follow gives up counting its loss. A server
+// never starts again by itself once it has copied a history file that forks off before its last checkpoint. Patroni rewinds it when it has a source.
+const failsToStartFor = 15 * time.Second
+
 // departure is the leader of a fenced cluster, just before it got a new source under a token.
 type departure struct {
 	token  uint64
@@ -64,21 +69,34 @@ func (d *Driver) leave(ctx context.Context, step fence.Step, target fence.Member
 		}
 		return err
 	})
-	if err == nil {
-		err = d.Fence(ctx, step)
+	if err != nil {
+		return err
 	}
+	var v view
+	var failing time.Time
+	err = d.await(ctx, step, "close", func(now view) error {
+		if v = now; v.unstarted && v.isStandby() && failing.IsZero() {
+			failing = time.Now()
+		} else if v.unstarted && v.isStandby() && time.Since(failing) > failsToStartFor {
+			return nil
+		}
+		return d.close(ctx, v, v.fenced())
+	})
 	if err != nil {
 		return err
 	}
 	step.Doing("count the loss", "")
-	v, err := d.look(ctx)
-	if err = errors.Join(err, v.unknown); err != nil {
-		return err
+	loss := &fence.Loss{Uncounted: "its server doesn't start, so its log can't be read"}
+	if !v.unstarted {
+		loss, err = d.loss(ctx, v, serverAt(target))
 	}
-	loss, err := d.loss(ctx, v, serverAt(target))
+	// The leader's log says nothing about a node that is down or further. In a planned move, no such node was the primary.
+	complete := v.furthest == v.state.position && (step.Planned || v.read >= max(len(v.Nodes), len(d.api.cfg.Addresses)))
 	switch {
 	case err != nil:
 		return err
+	case !complete && (loss == nil || loss.Transactions == 0 && loss.Uncounted == "" && step.MayDiscard):
+		return nil
 	case loss == nil:
 		if v.state.position.Epoch < step.Order.Token {
 			d.unproved = departure{step.Order.Token, v.leader, v.state}
@@ -86,6 +104,9 @@ func (d *Driver) leave(ctx context.Context, step fence.Step, target fence.Member
 		return nil
 	case !step.MayDiscard && (loss.Bytes > 0 || loss.Uncounted != ""):
 		return fmt.Errorf("this cluster has writes that %s lacks, and no switchover has decided to discard them: check spec.primary of the Store", target.Name)
+	}
+	if !complete && loss.Uncounted == "" {
+		loss.Uncounted = "more may be lost, because a node of its Patroni cluster is down, or further than the leader"
 	}
 	return step.Lost(*loss)
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
@@ -30,21 +28,52 @@ func problem(name string, light fence.Light, finding, remedy string) fence.Check
 	return fence.Check{Name: name, Light: light, Finding: finding, Remedy: remedy}
 }
 
-// facts is what Inspect reads from the cluster's leader.
+// facts is what Inspect reads from the cluster's leader. It is the result of factsQuery.
 type facts struct {
-	version, lineage, folder string
-	mayInsert, mayCount      bool
-	sessions                 int
-	// sinceReplay is the age of the last commit that a standby has replayed, in seconds.
-	sinceReplay float64
+	Version, Lineage, Folder string
+	MayInsert, MayCount      bool
+	Sessions                 int
+	// SinceReplay is the age of the last commit that a standby has replayed, in seconds.
+	SinceReplay float64
+	Settings    map[string]string
+	// ConfigInside says that postgresql.conf is in the data directory.
+	ConfigInside bool
+	// Free is how many more sessions applications could open. Reserved says that the driver's role has connections that they can't use.
+	Free     int
+	Reserved bool
+	// Unarchived is the number of files that wait for the archiver, and ArchiverFails says that its last attempt has failed.
+	Unarchived    int
+	ArchiverFails bool
+	// Slots has the first logical slots, and Databases all databases except templates.
+	Slots, Databases []string
 }
 
+// equalSettings must be the same at all members: a standby stops its replay if one of them is lower than at the primary
+// (https://www.postgresql.org/docs/current/hot-standby.html#HOT-STANDBY-ADMIN), and every member can be either.
+var equalSettings = []string{"max_connections", "max_prepared_transactions", "max_locks_per_transaction", "max_wal_senders", "max_worker_processes"}
+
+const configInside = `current_setting('config_file') = current_setting('data_directory') || '/postgresql.conf'`
+
 const factsQuery = `
-SELECT (current_setting('server_version_num')::int / 10000)::text, (SELECT system_identifier::text FROM pg_control_system()),
-	current_setting('data_directory'), has_table_privilege('pentad.patroni', 'INSERT'),
-	coalesce(has_function_privilege(to_regprocedure('pentad.pg_get_wal_records_info(pg_lsn, pg_lsn)'), 'EXECUTE'), false),
-	(SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND application_name NOT SIMILAR TO 'pentad|Patroni%'),
-	extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(), pg_postmaster_start_time()))::float8`
+SELECT json_build_object(
+'Version', (current_setting('server_version_num')::int / 10000)::text,
+'Lineage', (SELECT system_identifier::text FROM pg_control_system()),
+'Folder', current_setting('data_directory'),
+'MayInsert', has_table_privilege('pentad.patroni', 'INSERT'),
+'MayCount', has_function_privilege(to_regprocedure('pentad.pg_get_wal_records_info(pg_lsn, pg_lsn)'), 'EXECUTE'),
+'Sessions', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND application_name NOT SIMILAR TO 'pentad|Patroni%'),
+'SinceReplay', extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(), pg_postmaster_start_time())),
+'Settings', (SELECT json_object_agg(name, setting) FROM pg_settings
+	WHERE name = ANY ($1) OR name IN ('data_checksums', 'wal_log_hints', 'archive_mode', 'recovery_min_apply_delay')),
+'ConfigInside', ` + configInside + `,
+'Free', current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+	- coalesce(current_setting('reserved_connections', true)::int, 0) - (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'),
+'Reserved', current_setting('is_superuser')::bool OR current_setting('reserved_connections', true)::int > 0
+	AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'pg_use_reserved_connections' AND pg_has_role(oid, 'USAGE')),
+'Unarchived', (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'),
+'ArchiverFails', (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
+'Slots', ARRAY(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary ORDER BY 1 LIMIT 5),
+'Databases', ARRAY(SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1))`
 
 // Inspect implements fence.Database.
 func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
@@ -53,22 +82,37 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	var f facts
 	v, err := d.look(ctx)
 	if err = errors.Join(err, v.unknown); err == nil {
-		err = d.db.query(ctx, v.leader, factsQuery, nil, &f.version, &f.lineage, &f.folder, &f.mayInsert, &f.mayCount, &f.sessions, &f.sinceReplay)
+		err = d.db.query(ctx, v.leader, factsQuery, []any{equalSettings}, &f)
 	}
 	if err != nil {
 		failed := problem(fence.CheckServer, fence.Red, err.Error(), "start Patroni and its databases, or correct the block patroni in the keeper's configuration")
 		if refused(err) {
 			failed = problem(fence.CheckPrivileges, fence.Red, err.Error(), setupRemedy)
+		} else if noRoom(err) {
+			failed.Remedy = connectionsRemedy
 		}
 		return fence.Evidence{Checks: []fence.Check{noFence, failed}}
 	}
-	e := fence.Evidence{Version: f.version, Lineage: f.lineage, Instance: v.leader.address + f.folder}
+	e := fence.Evidence{Version: f.Version, Lineage: f.Lineage, Instance: v.leader.address + f.Folder, Settings: map[string]string{"archive_mode": "on"}}
+	for _, name := range equalSettings {
+		e.Settings[name] = f.Settings[name]
+	}
+	if f.Settings["archive_mode"] == "off" { // always counts as on
+		e.Settings["archive_mode"] = "off"
+	}
+	// The kept session doesn't show whether the driver could log in again after a restart.
+	conn, errLogin := d.db.connect(ctx, v.leader)
+	if errLogin == nil {
+		_ = conn.Close(ctx)
+	}
 	e.Checks = []fence.Check{
 		noFence, green(fence.CheckServer, "Patroni answers, and the driver has read all running nodes of %d", len(v.Nodes)),
-		d.checkPrivileges(ctx, f), checkSettings(v, f),
+		d.checkPrivileges(ctx, f, errLogin), checkSettings(v, f), checkConnections(f, errLogin), checkArchive(v, f),
 	}
 	if v.state.open {
-		e.Checks = append(e.Checks, green(fence.CheckSessions, "a switchover would end %d sessions", f.sessions))
+		e.Checks = append(e.Checks, green(fence.CheckSessions, "a switchover would end %d sessions", f.Sessions), checkSlots(f), d.checkUnlogged(ctx, v, f))
+	} else {
+		e.Checks = append(e.Checks, checkConflicts(v, f))
 	}
 	primary, named := task.Target()
 	if !named || task.Order.Action != fence.Open && task.Order.Action != fence.Unfence {
@@ -83,8 +127,11 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 
 const setupRemedy = "at the primary, run the SQL from docs/guides/connect/stores/patroni.md"
 
-func (d *Driver) checkPrivileges(ctx context.Context, f facts) fence.Check {
-	if !f.mayInsert {
+func (d *Driver) checkPrivileges(ctx context.Context, f facts, errLogin error) fence.Check {
+	if errLogin != nil && !noRoom(errLogin) {
+		return problem(fence.CheckPrivileges, fence.Red, "the driver can't log in again: "+errLogin.Error(), "check patroni.database, and pg_hba.conf")
+	}
+	if !f.MayInsert {
 		return problem(fence.CheckPrivileges, fence.Red, "the driver's role may not insert into pentad.patroni", setupRemedy)
 	}
 	// Patroni checks the account first, and then refuses the empty change.
@@ -92,20 +139,6 @@ func (d *Driver) checkPrivileges(ctx context.Context, f facts) fence.Check {
 		return problem(fence.CheckPrivileges, fence.Red, err.Error(), "give the keeper the account in Patroni's restapi.authentication")
 	}
 	return green(fence.CheckPrivileges, "the driver may write its token, and Patroni doesn't refuse its account")
-}
-
-func checkSettings(v view, f facts) fence.Check {
-	const name = fence.CheckSettings
-	switch rewind := strings.ToLower(fmt.Sprint(v.settings.PostgreSQL.Rewind)); {
-	case v.Paused:
-		return problem(name, fence.Red, "Patroni is paused, so it would neither close nor promote this cluster", "run patronictl resume")
-	case !slices.Contains([]string{"true", "on", "yes", "1"}, rewind):
-		return problem(name, fence.Yellow, "Patroni's dynamic configuration lacks use_pg_rewind, so this cluster may need a new copy after a Disaster",
-			"run patronictl edit-config --set postgresql.use_pg_rewind=true")
-	case !f.mayCount:
-		return problem(name, fence.Yellow, "the driver can't use pg_walinspect, so it would report a loss only in bytes", setupRemedy)
-	}
-	return green(name, "Patroni can rewind this cluster, and the driver can count lost transactions")
 }
 
 func checkRole(v view, primary fence.Member, self string) fence.Check {
@@ -131,14 +164,15 @@ func checkRole(v view, primary fence.Member, self string) fence.Check {
 // lagQuery runs at the primary. Patroni uses the node's name as the application_name of its replication.
 const lagQuery = `
 SELECT greatest(pg_current_wal_lsn() - '0/0' - $1::numeric, 0),
-	(SELECT max(coalesce(extract(epoch FROM replay_lag), 0))::float8 FROM pg_stat_replication WHERE application_name = $2)`
+	(SELECT max(coalesce(extract(epoch FROM replay_lag), 0))::float8 FROM pg_stat_replication WHERE application_name = $2), ` + configInside
 
-// measureLag adds the lag to the Evidence. If the primary doesn't list the cluster as a standby, the age of the last replayed commit is used.
+// measureLag adds the lag and the check of the layout to the Evidence. If the primary doesn't list the cluster as a standby, the age of the last replayed commit is used.
 func (d *Driver) measureLag(ctx context.Context, v view, f facts, primary fence.Member, e *fence.Evidence) {
 	leader, _ := v.cluster.leader()
 	var reported *float64
-	err := d.db.query(ctx, serverAt(primary), lagQuery, []any{v.state.position.Index, leader.Name}, &e.LagBytes, &reported)
-	seconds := f.sinceReplay
+	var inside bool
+	err := d.db.query(ctx, serverAt(primary), lagQuery, []any{v.state.position.Index, leader.Name}, &e.LagBytes, &reported, &inside)
+	seconds := f.SinceReplay
 	if reported != nil {
 		seconds = *reported
 	}
@@ -150,5 +184,5 @@ func (d *Driver) measureLag(ctx context.Context, v view, f facts, primary fence.
 		check = problem(fence.CheckLag, fence.Yellow, fmt.Sprintf("the last replayed commit is %s old, and the primary can't be asked: %v", e.Lag, err),
 			"check the address of "+primary.Name+" in the Store, and patroni.allow")
 	}
-	e.Checks = append(e.Checks, check)
+	e.Checks = append(e.Checks, check, checkLayout(f, primary, inside, err))
 }
