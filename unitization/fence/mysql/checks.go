@@ -90,6 +90,7 @@ func some(names []string) string {
 func (f *facts) checks() []fence.Check {
 	checks := []fence.Check{
 		f.server(), f.privileges(), f.bypasses(), f.folder(), f.role(), f.replication(), f.distance(), f.clients(), f.disk(), f.settings(),
+		f.errant(), f.filtered(), f.unlogged(),
 	}
 	for i, c := range checks {
 		if err := f.unread[c.Name]; errors.Is(err, errNoSetup) {
@@ -263,6 +264,9 @@ func (f *facts) replication() fence.Check {
 	if waits && f.own.link.applies() {
 		p.red("Run SET GLOBAL rpl_semi_sync_master_enabled = 0.", "This replica has rpl_semi_sync_master_enabled, so it waits for a replica of its own.")
 	}
+	if len(f.twins) > 0 {
+		p.red("Give each member its own server_id.", "The replicas %s have the same server_id, so they disconnect each other.", some(f.twins))
+	}
 	if f.task.Acknowledgements == 0 {
 		if waits && f.opens() {
 			p.red("Declare the Store as Synchronous, or turn rpl_semi_sync_master_enabled off.",
@@ -347,9 +351,7 @@ func (f *facts) settings() fence.Check {
 	for _, s := range []struct{ name, want, why string }{
 		{"log_bin", "ON", "no member can copy from this one"},
 		{"log_slave_updates", "ON", "no member can catch up from this one"},
-		{"gtid_strict_mode", "ON", "a replica would accept transactions from another history"},
 		{"encrypt_binlog", "OFF", "the driver can't read the relay log, or count lost transactions"},
-		{"slave_skip_errors", "OFF", "a replica may skip acknowledged writes"},
 	} {
 		if v[s.name] != s.want {
 			p.red(fmt.Sprintf("Turn %s %s.", s.name, strings.ToLower(s.want)), "%s is %s, so %s.", s.name, v[s.name], s.why)
@@ -358,14 +360,6 @@ func (f *facts) settings() fence.Check {
 	if v["binlog_format"] == "STATEMENT" {
 		p.red("Set binlog_format to ROW or MIXED.", "binlog_format is STATEMENT, so this member can't apply the driver's tokens.")
 	}
-	for _, name := range []string{
-		"replicate_do_db", "replicate_ignore_db", "replicate_do_table", "replicate_ignore_table", "replicate_wild_do_table",
-		"replicate_wild_ignore_table", "binlog_do_db", "binlog_ignore_db",
-	} {
-		if v[name] != "" {
-			p.red("Remove the filter.", "%s is set, so the members don't have the same data.", name)
-		}
-	}
 	if delay := f.own.link["SQL_Delay"]; delay != "" && delay != "0" {
 		p.red("Set master_delay to 0, or remove this member from the Store.", "The replica has a delay of %s seconds, and a fence waits for it.", delay)
 	}
@@ -373,4 +367,36 @@ func (f *facts) settings() fence.Check {
 		p.yellow("Correct that, or make the copy by hand after a Disaster.", "The member can't get a new copy by itself, because %s.", obstacle)
 	}
 	return p.or("The member can be a source, and can get a new copy.")
+}
+
+func (f *facts) errant() fence.Check {
+	switch why := f.origin.why(f.own); {
+	case why == resetReason && f.own.open:
+		return red(fence.CheckErrant, "Restart this member's keeper and server. Then copy each replica anew.", "The member %s.", why)
+	case f.own.open && f.origin.Errant == "" && !f.own.loose:
+		return green(fence.CheckErrant, "The member is open, so its transactions are the store's.")
+	case why != "":
+		return red(fence.CheckErrant, "Save what you need of its data. Then copy it anew: "+copyAnew+".", "The member %s.", why)
+	case f.own.loose:
+		return red(fence.CheckErrant, "Run SET GLOBAL gtid_strict_mode = 1.", "gtid_strict_mode is off, so the member accepts transactions from another history.")
+	case f.own.link != nil && !f.origin.Known && (f.primary == nil || f.primary.err != nil):
+		return yellow(fence.CheckErrant, "Check the primary, and the network to it.", "The member has not compared its transactions with a primary yet.")
+	}
+	return green(fence.CheckErrant, "No transaction has originated at the member while it was a replica.")
+}
+
+func (f *facts) filtered() fence.Check {
+	if len(f.filters) > 0 {
+		return red(fence.CheckFilters, "Remove these settings. Then copy each replica anew that may lack changes.",
+			"The member leaves changes out by %s, so the members may not have the same data.", strings.Join(f.filters, ", "))
+	}
+	return green(fence.CheckFilters, "The member logs and applies all changes.")
+}
+
+func (f *facts) unlogged() fence.Check {
+	if len(f.volatile) > 0 {
+		return yellow(fence.CheckUnlogged, "Convert them to InnoDB.",
+			"A restart empties the MEMORY tables %s. A replica logs that as its own transaction, and is then errant.", some(f.volatile))
+	}
+	return green(fence.CheckUnlogged, "No table has the engine MEMORY.")
 }

@@ -57,15 +57,21 @@ func (r *run) copyObstacle(ctx context.Context, variables row, primary peer) err
 		return err
 	}
 	defer source.close()
-	obstacles, err := r.copyObstacles(ctx, variables, source)
-	if err == nil && len(obstacles) > 0 {
+	tables, err := source.otherEngines(ctx)
+	if obstacles := r.copyObstacles(variables, tables); err == nil && len(obstacles) > 0 {
 		err = errors.New(strings.Join(obstacles, "; "))
 	}
 	return err
 }
 
-// copyObstacles lists what prevents a copy from a source to a server with these variables.
-func (d *Driver) copyObstacles(ctx context.Context, variables row, source *session) (obstacles []string, _ error) {
+// otherEngines returns the name and the engine of each application's table that is not InnoDB's.
+func (s *session) otherEngines(ctx context.Context) ([]row, error) {
+	return s.rows(ctx, `SELECT CONCAT(table_schema, '.', table_name) AS name, engine AS engine FROM information_schema.tables
+		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine <> 'InnoDB' ORDER BY 1`)
+}
+
+// copyObstacles lists what prevents a copy to a server with these variables. others are the source's tables from otherEngines.
+func (d *Driver) copyObstacles(variables row, others []row) (obstacles []string) {
 	for _, name := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "aria_log_dir_path"} {
 		if !sameFile(inFolder(d.config.DataDir, variables[name]), d.config.DataDir) {
 			obstacles = append(obstacles, fmt.Sprintf("%s is %q, but a copy replaces only the data folder: move those files into it", name, variables[name]))
@@ -75,14 +81,16 @@ func (d *Driver) copyObstacles(ctx context.Context, variables row, source *sessi
 		obstacles = append(obstacles, "innodb_data_file_path names a folder, but a copy replaces only the data folder: move those files into it")
 	}
 	if len(d.config.CopyCommand) > 0 {
-		return append(obstacles, missingPrograms(d.config.CopyCommand[0], "mbstream", "mariadb-backup")...), nil
+		return append(obstacles, missingPrograms(d.config.CopyCommand[0], "mbstream", "mariadb-backup")...)
 	}
-	tables, err := source.column(ctx, `SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
-		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND engine <> 'InnoDB' ORDER BY 1`)
+	var tables []string
+	for _, table := range others {
+		tables = append(tables, table["name"])
+	}
 	if len(tables) > 0 {
 		obstacles = append(obstacles, "a logical copy is consistent only for InnoDB: set copyCommand, or convert the tables "+some(tables))
 	}
-	return append(obstacles, missingPrograms("mariadb-dump", "mariadb-install-db", "mariadb")...), err
+	return append(obstacles, missingPrograms("mariadb-dump", "mariadb-install-db", "mariadb")...)
 }
 
 // load fills the new folder, and returns the value of gtid_binlog_state for it.
@@ -226,7 +234,7 @@ func (r *run) finishCopy(ctx context.Context) error {
 	if err := r.db.exec(ctx, "SET GLOBAL gtid_slave_pos = ?", at.String()); err != nil {
 		return err
 	}
-	return r.note(func(n *notes) { n.Copy = nil })
+	return r.note(func(n *notes) { n.Copy, n.Origin = nil, originNote{} })
 }
 
 // abandonCopy makes a member reachable again that was waiting for a new copy.

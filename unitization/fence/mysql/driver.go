@@ -91,7 +91,10 @@ func (d *Driver) lookOnce(ctx context.Context) (view, error) {
 		return view{}, err
 	}
 	defer s.close()
-	return s.look(ctx)
+	n, _ := d.notes() // the keeper must see an open member also if the notes are damaged
+	v, err := s.look(ctx)
+	v, _ = n.Origin.judge(v, nil)
+	return v, err
 }
 
 // run is a step that has a session with the member's server.

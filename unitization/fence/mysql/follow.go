@@ -82,11 +82,25 @@ func (r *run) follow(ctx context.Context, target fence.Member) error {
 	case r.Order.Token == 0 && !primary.open && primary.link != nil:
 		return fmt.Errorf("member %s is a replica of %s: name the real primary in the Store", target.Name, primary.link.source())
 	}
-	diverged := !own.within(primary.history)
-	if diverged && !decided {
-		return r.undecided(fmt.Errorf("this member (%s) has transactions that member %s (%s) lacks", own.at(), target.Name, primary.at()))
+	own, origin, err := r.vet(ctx, &primary.view)
+	if err != nil {
+		return err
 	}
-	if err := r.reportLoss(ctx, own, primary.history, diverged); err != nil {
+	n, err := r.notes()
+	if err != nil {
+		return err
+	}
+	if n.Primary != nil && n.Primary.Torn {
+		origin.Errant = tornReason
+		if err := r.note(func(n *notes) { n.Origin = origin }); err != nil {
+			return err
+		}
+	}
+	diverged := origin.incomplete() || !own.within(primary.history)
+	if diverged && !decided {
+		return r.undecided(fmt.Errorf("this member (%s) may have transactions that member %s (%s) lacks", own.at(), target.Name, primary.at()))
+	}
+	if err := r.reportLoss(ctx, own, origin, primary, diverged); err != nil {
 		return err
 	}
 	if !diverged {
@@ -97,6 +111,11 @@ func (r *run) follow(ctx context.Context, target fence.Member) error {
 			return err
 		} else if !decided {
 			return r.undecided(err)
+		}
+		if len(own.errant) > 0 { // the copy removes them
+			if err := r.reportLoss(ctx, own, origin, primary, true); err != nil {
+				return err
+			}
 		}
 	}
 	if err := r.copy(ctx, own, primary); err != nil {
@@ -129,11 +148,11 @@ func (r *run) alreadyFollows(ctx context.Context, target fence.Member) (bool, er
 		return false, err
 	}
 	n, err := r.notes()
-	return n.Primary == nil && n.Copy == nil && (r.Acknowledgements == 0 || status["rpl_semi_sync_slave_status"] == "ON"), err
+	return n.Primary == nil && n.Copy == nil && n.Origin.Known && (r.Acknowledgements == 0 || status["rpl_semi_sync_slave_status"] == "ON"), err
 }
 
-// reportLoss reports what the member has and the primary lacks. An old primary reports also if that is nothing.
-func (r *run) reportLoss(ctx context.Context, own view, primary history, diverged bool) error {
+// reportLoss reports what the member has and the primary lacks. An old primary reports also if that is nothing, or if the logs can't tell.
+func (r *run) reportLoss(ctx context.Context, own view, origin originNote, primary peer, diverged bool) error {
 	n, err := r.notes()
 	if err != nil || n.Primary == nil && (!diverged || n.phase() == loading) {
 		return err // a copy begins only after the report
@@ -142,11 +161,23 @@ func (r *run) reportLoss(ctx context.Context, own view, primary history, diverge
 	switch {
 	case n.Primary != nil && n.Primary.Loss != nil:
 		loss = *n.Primary.Loss
-	case diverged:
+	case diverged || len(own.errant) > 0:
 		r.Doing("count", "")
-		if loss, err = r.countLoss(ctx, own.binlogIndex, own.history, primary); err != nil {
+		if loss, err = r.countLoss(ctx, own.binlogIndex, own.without(nil).history, primary.history); err != nil {
 			return fmt.Errorf("save the lost transactions: %w", err)
 		}
+	}
+	filters, err := r.db.binlogFilters(ctx)
+	switch {
+	case err != nil:
+		return err
+	case loss.Uncounted != "":
+	case origin.incomplete():
+		loss.Uncounted = fmt.Sprintf("member %s %s", r.Self, origin.Errant)
+	case len(filters) > 0:
+		loss.Uncounted = fmt.Sprintf("member %s has %s, so its binlog doesn't show all writes", r.Self, filters[0])
+	case primary.loose || primary.marks > own.marks:
+		loss.Uncounted = "an errant member was promoted, so the numbers of transactions don't prove what the primary has"
 	}
 	if r.Order.Token != 0 {
 		if err := r.Lost(loss); err != nil {
@@ -160,7 +191,7 @@ func (r *run) reportLoss(ctx context.Context, own view, primary history, diverge
 func (r *run) attach(ctx context.Context, primary peer) error {
 	r.Doing("attach", "")
 	// The replica's half of semi-sync is always on. It costs nothing while the primary's half is off.
-	if err := r.replicateFrom(ctx, primary, true); err != nil {
+	if err := r.replicateFrom(ctx, primary, true, nil); err != nil {
 		return err
 	}
 	for {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,10 +21,13 @@ const (
 
 // facts are what Inspect reads. The checks are pure functions of them.
 type facts struct {
-	task              fence.Task
-	user, dataDir     string
-	wrongFolder       bool
-	own               view
+	task          fence.Task
+	user, dataDir string
+	wrongFolder   bool
+	own           view
+	origin        originNote
+	// filters are the settings that leave changes out, and volatile the tables of the engine MEMORY.
+	filters, volatile []string
 	variables, status row
 	grants            []string
 	// accounts and routines get past read_only, and so do the events with the column privileged.
@@ -35,6 +39,8 @@ type facts struct {
 	obstacles       []string
 	// primary is the member that this one should follow. It is nil if there is none.
 	primary *peer
+	// twins are other members that share a server_id. Only the primary looks for them.
+	twins []string
 	// behind is the number of transactions that the member lacks, and lag the age of the oldest one.
 	behind   uint64
 	lag      time.Duration
@@ -58,8 +64,18 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	major, minor, _ := parseVersion(f.variables["version"])
 	return fence.Evidence{
 		Checks: f.checks(), Version: fmt.Sprintf("%d.%d", major, minor), Lineage: f.own.lineage, Instance: fmt.Sprintf("%x", instance[:8]),
-		Lag: f.lag, LagBytes: f.lagBytes,
+		Lag: f.lag, LagBytes: f.lagBytes, Settings: f.shared(),
 	}
+}
+
+// shared returns the settings that must be equal at all members. Otherwise a replica applies a statement differently, a physical copy
+// doesn't start, or applications get other results after a switchover.
+func (f *facts) shared() map[string]string {
+	settings := map[string]string{}
+	for _, name := range []string{"lower_case_table_names", "innodb_page_size", "character_set_server", "collation_server", "sql_mode", "time_zone"} {
+		settings[name] = f.variables[name]
+	}
+	return settings
 }
 
 // unreachable returns the checks of a member whose server gives no answer.
@@ -101,20 +117,36 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 			f.unread[check] = err
 		}
 	}
+	tables, err := s.otherEngines(ctx)
+	read(fence.CheckSettings, err)
+	read(fence.CheckUnlogged, err)
+	for _, table := range tables {
+		if table["engine"] == "MEMORY" {
+			f.volatile = append(f.volatile, table["name"])
+		}
+	}
 	if f.wrongFolder = !sameFile(f.variables["datadir"], d.config.DataDir); !f.wrongFolder {
-		f.obstacles, err = d.copyObstacles(ctx, f.variables, s)
-		read(fence.CheckSettings, err)
+		f.obstacles = d.copyObstacles(f.variables, tables)
 	}
 	// The primary comes first. A member that keeps up then has everything that the primary had.
 	var logs []row
 	if target, ok := task.Target(); ok && task.Action() == fence.Follow {
 		f.primary, logs = d.askPrimary(ctx, target)
 	}
-	f.own, err = s.look(ctx)
+	if f.opens() {
+		f.twins = twins(d.askAll(ctx, task.Others(), successorLimit, func(peer) bool { return false }))
+	}
+	var source *view
+	if f.primary != nil && f.primary.err == nil {
+		source = &f.primary.view
+	}
+	f.own, f.origin, err = d.examine(ctx, s, source)
 	read(fence.CheckRole, err)
+	read(fence.CheckErrant, err)
 	if err == nil {
 		d.measureLag(f, logs)
 	}
+	read(fence.CheckFilters, f.readFilters(ctx, s))
 	read(fence.CheckFence, f.readBypasses(ctx, s))
 	read(fence.CheckSessions, f.readSessions(ctx, s))
 	f.free, f.total, err = diskSpace(d.config.DataDir)
@@ -135,6 +167,23 @@ func (d *Driver) askPrimary(ctx context.Context, m fence.Member) (*peer, []row) 
 	p.view, p.err = s.look(ctx)
 	logs, _ := s.rows(ctx, "SHOW BINARY LOGS")
 	return p, logs
+}
+
+func twins(peers []peer) (names []string) {
+	for _, p := range peers {
+		if p.err == nil && slices.ContainsFunc(peers, func(q peer) bool { return q.err == nil && q.Name != p.Name && q.serverID == p.serverID }) {
+			names = append(names, p.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (f *facts) readFilters(ctx context.Context, s *session) error {
+	replica, err1 := s.replicaFilters(ctx, f.own.link)
+	binlog, err2 := s.binlogFilters(ctx)
+	f.filters = append(replica, binlog...)
+	return errors.Join(err1, err2)
 }
 
 func (f *facts) readSessions(ctx context.Context, s *session) error {

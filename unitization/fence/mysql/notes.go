@@ -21,6 +21,8 @@ type notes struct {
 	Primary *primaryNote `json:"primary,omitempty"`
 	// Copy is set while a new copy replaces the data folder.
 	Copy *copyNote `json:"copy,omitempty"`
+	// Origin says whether all of the member's data belongs to the store's history.
+	Origin originNote `json:"origin,omitzero"`
 }
 
 // primaryNote has what Prepare needs to know about a primary whose server doesn't run.
@@ -30,6 +32,10 @@ type primaryNote struct {
 	Others      []fence.Member `json:"others,omitempty"`
 	Lineage     string         `json:"lineage,omitempty"`
 	BinlogIndex string         `json:"binlogIndex,omitempty"`
+	Binlog      binlogNote     `json:"binlog,omitzero"`
+	// Unsynced says that a crash can take acknowledged commits from the binlog, and Torn that such a crash has happened.
+	Unsynced bool `json:"unsynced,omitempty"`
+	Torn     bool `json:"torn,omitempty"`
 	// Loss was counted before a start that may have truncated the binlog.
 	Loss *fence.Loss `json:"loss,omitempty"`
 }

@@ -48,6 +48,9 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 				n.Primary = &primaryNote{}
 			}
 		}
+		if was := n.Primary; was != nil && was.Unsynced && !n.Origin.Known && crashed(d.config.DataDir, was.BinlogIndex) {
+			was.Torn = true
+		}
 		now = *n
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -47,8 +48,13 @@ func (r *run) drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.await(ctx, received, false)
+	if err = r.await(ctx, received, false); errors.Is(err, errNumberUsed) {
+		return r.salvage(ctx, l)
+	}
+	return err
 }
+
+var errNumberUsed = errors.New("the member has used a sequence number of its source")
 
 // salvage applies the relay log of a replica whose two threads are stopped, as after a restart. With GTIDs, START SLAVE would delete that
 // log. So salvage finds the first transaction that is missing, and lets the server go on from there without GTIDs.
@@ -56,7 +62,7 @@ func (r *run) salvage(ctx context.Context, l link) error {
 	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
 		return err
 	}
-	own, err := r.db.look(ctx)
+	own, origin, err := r.vet(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -72,9 +78,11 @@ func (r *run) salvage(ctx context.Context, l link) error {
 		return fmt.Errorf("read the relay log: %w", err)
 	}
 	var first *transaction
-	at, end, empty := own.at(), position{}, true
+	at, end, empty, repeats := own.at(), position{}, true, false
 	s := scanner{found: func(t transaction) {
-		if empty = false; at.has(t.gtid) {
+		// Since the driver has attached the member, its binlog shows from which server it has a number.
+		if empty = false; at.has(t.gtid) && (!origin.Known || t.server == own.serverID || knows(own.state, t.gtid)) {
+			repeats = repeats || first != nil
 			return
 		}
 		if end[t.domain] = t.gtid; first == nil {
@@ -89,6 +97,10 @@ func (r *run) salvage(ctx context.Context, l link) error {
 	if empty {
 		return nil
 	}
+	if repeats {
+		return errors.New("parallel replication has applied the domains of the relay log out of order, so the rest can't be applied from one place: " +
+			"the member fetches it again when it follows an open primary")
+	}
 	if first != nil {
 		err := r.db.exec(ctx, "CHANGE MASTER TO master_use_gtid = no, relay_log_file = ?, relay_log_pos = ?", filepath.Base(first.file), first.offset)
 		if err == nil {
@@ -96,6 +108,12 @@ func (r *run) salvage(ctx context.Context, l link) error {
 		}
 		if err == nil {
 			err = r.await(ctx, end, false)
+		}
+		if errors.Is(err, errNumberUsed) && origin.Errant == "" { // the errant transaction is in the source's binlog, or has just been written
+			err = r.note(func(n *notes) { n.Origin.Errant = "has two transactions with the same sequence number" })
+			if err == nil {
+				return r.salvage(ctx, l)
+			}
 		}
 		if err != nil {
 			return err
@@ -135,14 +153,18 @@ func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
 		if err != nil {
 			return err
 		}
-		if !l.applies() || fromSource && l.failure() != nil || fromSource && !l.receives() {
+		if l.applyError() == errOutOfOrder {
+			return fmt.Errorf("%w: %w", errNumberUsed, l.failure())
+		}
+		if !l.applies() || fromSource && l.failure() != nil || fromSource && !l.receives() && l["Until_Condition"] != "Gtid" {
 			return errors.Join(fmt.Errorf("replication has stopped at %s, before %s", l["Gtid_Slave_Pos"], goal), l.failure())
 		}
 	}
 }
 
-// replicateFrom makes a member with an applied relay log copy from a source. acknowledge turns the replica's half of semi-sync on.
-func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool) error {
+// replicateFrom makes a member with an applied relay log copy from a source. acknowledge turns the replica's half of semi-sync on. If until
+// is not nil, replication stops there.
+func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool, until position) error {
 	host, portText, err := net.SplitHostPort(source.Address)
 	if err != nil {
 		return err
@@ -158,23 +180,26 @@ func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool) 
 	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
 		return err
 	}
-	own, err := r.db.look(ctx)
+	own, origin, err := r.vet(ctx, &source.view)
 	if err != nil {
 		return err
 	}
 	if own.serverID == source.serverID {
 		return fmt.Errorf("member %s has the same server_id, %d: give each member its own", source.Name, own.serverID)
 	}
-	if at := own.at(); !own.applied.covers(at) { // an old primary has its own writes only in its binlog
+	if err := r.settle(own, origin, append(source.received().list(), source.state...)); err != nil {
+		return err
+	}
+	if at := own.at(); !maps.Equal(own.applied, at) { // an old primary has its own writes only in its binlog
 		if err := r.db.exec(ctx, "SET GLOBAL gtid_slave_pos = ?", at.String()); err != nil {
 			return err
 		}
 	}
-	// A replica skips transactions with its own server_id, unless it is semi-synchronous. It needs them back after it has lost the end of its binlog.
-	for _, g := range append(source.received().list(), source.state...) {
-		acknowledge = acknowledge || g.server == own.serverID && !own.at().has(g)
-	}
-	if err := r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled = ?", acknowledge); err != nil {
+	// A replica skips transactions with its own server_id, unless it is semi-synchronous and strict. It needs them back after it has lost the
+	// end of its binlog.
+	needsOwn := !own.at().covers(from(own.serverID, source.received().list(), source.state))
+	err = r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled = ?, GLOBAL gtid_strict_mode = ?", acknowledge || needsOwn, origin.why(own) == "" || needsOwn)
+	if err != nil {
 		return err
 	}
 	change := "CHANGE MASTER TO master_host = ?, master_port = ?, master_user = ?, master_password = ?, master_use_gtid = slave_pos, " +
@@ -186,13 +211,20 @@ func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool) 
 	if _, err := r.db.ExecContext(ctx, change, args...); err != nil {
 		return fmt.Errorf("change the source to member %s: %w", source.Name, withoutStatement(err))
 	}
+	if until != nil {
+		return r.startReplication(ctx, fmt.Sprintf("START SLAVE UNTIL master_gtid_pos = '%s'", until))
+	}
 	return r.startReplication(ctx, "START SLAVE")
 }
 
 // fetch copies from a closed member up to the end of its relay log, and disconnects again.
 func (r *run) fetch(ctx context.Context, source peer) error {
 	r.Doing("fetch", "from "+source.Name)
-	if err := r.replicateFrom(ctx, source, false); err != nil {
+	var until position
+	if source.loose || len(source.errant) > 0 { // its errant transactions in other domains must stay there
+		until = source.received()
+	}
+	if err := r.replicateFrom(ctx, source, false, until); err != nil {
 		return err
 	}
 	if err := r.await(ctx, source.received(), true); err != nil {

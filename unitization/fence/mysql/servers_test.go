@@ -417,10 +417,11 @@ func TestInspectNamesEachMistake(t *testing.T) {
 		{"b", "STOP SLAVE; CHANGE MASTER TO master_host = 'localhost'", "", "role", "Red follows localhost:"},
 		{"b", "STOP SLAVE IO_THREAD", "", "role", "Red has stopped"},
 		{"b", "SET GLOBAL read_only = 0", "", "role", "Red no order has opened it"},
-		{"b", "SET GLOBAL gtid_strict_mode = 0", "SET GLOBAL gtid_strict_mode = 1", "settings", "Red gtid_strict_mode"},
-		{"b", "STOP SLAVE; SET GLOBAL replicate_do_db = 'app'; START SLAVE", "STOP SLAVE; SET GLOBAL replicate_do_db = ''; START SLAVE", "settings", "Red replicate_do_db"},
+		{"b", "SET GLOBAL gtid_strict_mode = 0", "SET GLOBAL gtid_strict_mode = 1", "errant", "Red gtid_strict_mode"},
+		{"a", "SET GLOBAL replicate_do_db = 'app'", "SET GLOBAL replicate_do_db = ''", "filters", "Red replicate_do_db"},
+		{"a", "SET GLOBAL slave_exec_mode = IDEMPOTENT", "SET GLOBAL slave_exec_mode = STRICT", "filters", "Red slave_exec_mode"},
+		{"b", "STOP SLAVE; CHANGE MASTER TO master_delay = 60; START SLAVE", "STOP SLAVE; CHANGE MASTER TO master_delay = 0; START SLAVE", "settings", "Red 60 seconds"},
 		{"a", "CREATE TABLE app.plain (id INT) ENGINE = MyISAM", "DROP TABLE app.plain", "settings", `Yellow "app.plain"`},
-		{"a", "RENAME TABLE pentad.token TO pentad.gone", "RENAME TABLE pentad.gone TO pentad.token", "role", "Red pentad.token is missing"},
 	} {
 		g.sql(c.member, "SET sql_log_bin = 0;"+c.do)
 		g.expectChecks(c.member, order, map[string]string{c.check: c.want})
@@ -431,6 +432,10 @@ func TestInspectNamesEachMistake(t *testing.T) {
 			g.expectChecks(c.member, order, nil)
 		}
 	}
+
+	g.sql("a", "SET sql_log_bin = 0; RENAME TABLE pentad.token TO pentad.gone")
+	g.expectChecks("a", order, map[string]string{"role": "Red pentad.token is missing", "errant": "Red pentad.token is missing"})
+	g.sql("a", "SET sql_log_bin = 0; RENAME TABLE pentad.gone TO pentad.token")
 
 	t.Log("lag and sessions")
 	c, err := g.connect(t.Context(), g.member("a").Address)

@@ -29,6 +29,7 @@ const (
 	errSourceLog    = 1236 // the source can't send its binlog from the replica's position
 	errCharacters   = 1300
 	errTooLong      = 1470
+	errOutOfOrder   = 1950 // gtid_strict_mode refuses a sequence number that the binlog has reached already
 )
 
 // errSetting marks an error that only the operator can correct.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
@@ -27,8 +28,28 @@ func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 		if err := r.abandonCopy(ctx); err != nil {
 			return err
 		}
-		return r.drain(ctx)
+		if err := r.drain(ctx); err != nil {
+			return err
+		}
+		return r.seal(ctx)
 	})
+}
+
+// seal notes where the writes of a fenced primary end. What an administrator writes there later is errant.
+func (r *run) seal(ctx context.Context) error {
+	own, origin, err := r.vet(ctx, nil)
+	if err != nil || own.link != nil {
+		return err
+	}
+	if !origin.Known {
+		if err := r.settle(own, origin, nil); err != nil {
+			r.site.Log.Warn("can't write the driver's notes", "error", err)
+		}
+	}
+	if origin.Errant == resetReason { // no position tells what the target must fetch
+		return r.refusePlanned(origin.Errant)
+	}
+	return nil
 }
 
 // shut closes the member if it is open, or if it has no source and so may have been the primary. A replica keeps its readers.
@@ -52,7 +73,10 @@ func (d *Driver) CatchUp(ctx context.Context, step fence.Step) error {
 }
 
 func (r *run) catchUp(ctx context.Context) error {
-	own, err := r.closeAndDrain(ctx)
+	own, origin, err := r.closeAndDrain(ctx)
+	if err == nil {
+		err = r.refusePlanned(origin.why(own))
+	}
 	goal := r.Order.Position
 	if err != nil || own.position().Compare(goal) >= 0 {
 		return err
@@ -70,6 +94,9 @@ func (r *run) catchUp(ctx context.Context) error {
 			return fmt.Errorf("member %s has only %s", p.Name, p.position())
 		case !own.within(p.history):
 			return fmt.Errorf("member %s lacks transactions that this member has: abort the switchover, and choose another target", p.Name)
+		case !p.feeds(own.at()):
+			return fmt.Errorf("member %s has errant transactions among those that this member lacks: "+
+				"if no other member has the position, start a Disaster with member %[1]s as the target", p.Name)
 		}
 		return nil
 	}
@@ -81,7 +108,10 @@ func (r *run) catchUp(ctx context.Context) error {
 			if err == nil {
 				p.link = nil // what it has applied is enough
 				if err = r.fetch(ctx, p); err == nil {
-					return nil
+					if own, origin, err = r.vet(ctx, nil); err != nil {
+						return err
+					}
+					return r.refusePlanned(origin.why(own))
 				}
 				err = errors.Join(err, r.drain(ctx))
 			}
@@ -92,7 +122,7 @@ func (r *run) catchUp(ctx context.Context) error {
 }
 
 // closeAndDrain returns the view of a member that is closed, and has applied its relay log.
-func (r *run) closeAndDrain(ctx context.Context) (view, error) {
+func (r *run) closeAndDrain(ctx context.Context) (view, originNote, error) {
 	own, err := r.db.look(ctx)
 	if err == nil && own.open {
 		err = r.shut(ctx, false)
@@ -104,9 +134,9 @@ func (r *run) closeAndDrain(ctx context.Context) (view, error) {
 		err = r.drain(ctx)
 	}
 	if err != nil {
-		return own, err
+		return own, originNote{}, err
 	}
-	return r.db.look(ctx)
+	return r.vet(ctx, nil)
 }
 
 // Promote implements fence.Database.
@@ -116,19 +146,25 @@ func (d *Driver) Promote(ctx context.Context, step fence.Step) error {
 		if err != nil || own.open && own.token() == r.Order.Token {
 			return err
 		}
-		if own, err = r.closeAndDrain(ctx); err != nil {
+		if _, _, err = r.closeAndDrain(ctx); err != nil {
 			return err
 		}
-		return r.detach(ctx, own)
+		return r.detach(ctx)
 	})
 }
 
 // detach removes the source of a member that has applied its relay log.
-func (r *run) detach(ctx context.Context, own view) error {
-	if own.link == nil {
-		return nil
+func (r *run) detach(ctx context.Context) error {
+	own, origin, err := r.vet(ctx, nil)
+	if err != nil || own.link == nil {
+		return err
 	}
 	r.Doing("detach", "")
+	if len(own.errant) > 0 { // without a source, only the note tells them from a primary's writes
+		if err := r.settle(own, origin, nil); err != nil {
+			return err
+		}
+	}
 	return r.db.script(ctx, "STOP SLAVE", "RESET SLAVE ALL")
 }
 
@@ -155,9 +191,21 @@ func (r *run) openMember(ctx context.Context) error {
 		return err
 	}
 	if !own.open || own.link != nil {
-		if own, err = r.takeOver(ctx, before); err != nil {
+		if err = r.takeOver(ctx, before); err != nil {
 			return err
 		}
+	}
+	own, origin, err := r.vet(ctx, nil)
+	if err != nil {
+		return err
+	}
+	errant, fork := origin.Errant != "", own.without(nil).at().String() // replicas fetch what was written here since the fence
+	if errant {
+		fork = strings.TrimPrefix(own.at().String()+","+mark, ",")
+	}
+	var synced bool
+	if err := r.db.QueryRowContext(ctx, "SELECT @@sync_binlog = 1").Scan(&synced); err != nil {
+		return err
 	}
 	r.Doing("open", "")
 	if err := r.setWaiting(ctx, before); err != nil {
@@ -166,7 +214,9 @@ func (r *run) openMember(ctx context.Context) error {
 	err = r.note(func(n *notes) {
 		n.Primary = &primaryNote{
 			Token: max(token, own.token()), Synchronous: r.Acknowledgements > 0, Others: r.Others(), Lineage: own.lineage, BinlogIndex: own.binlogIndex,
+			Binlog: noteBinlog(r.config.DataDir, own), Unsynced: !synced && r.Acknowledgements == 0,
 		}
+		n.Origin = originNote{Errant: origin.Errant}
 	})
 	if err != nil {
 		return err
@@ -179,7 +229,7 @@ func (r *run) openMember(ctx context.Context) error {
 	// returns when a replica follows.
 	if own.find(token) < 0 {
 		r.Doing("token", "")
-		if err := r.db.exec(ctx, "INSERT IGNORE INTO pentad.token (token, member, fork) VALUES (?, ?, ?)", token, r.Self, own.at().String()); err != nil {
+		if err := r.db.exec(ctx, "INSERT IGNORE INTO pentad.token (token, member, fork) VALUES (?, ?, ?)", token, r.Self, fork); err != nil {
 			return err
 		}
 	}
@@ -188,31 +238,51 @@ func (r *run) openMember(ctx context.Context) error {
 		return err
 	}
 	r.keepReserve()
+	if errant {
+		if err := r.acceptErrant(ctx, own); err != nil {
+			return err
+		}
+	}
 	return r.db.exec(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
 }
 
-// takeOver returns the view of a member that has no source, and all writes that it must have as the primary.
-func (r *run) takeOver(ctx context.Context, before notes) (view, error) {
-	own, err := r.closeAndDrain(ctx)
-	if err != nil {
-		return own, err
-	}
-	if before.Primary != nil && r.startedClosed.Load() && !r.faults.skipReclaim.Active() {
-		if own, err = r.reclaim(ctx, own); err != nil {
-			return own, err
+// acceptErrant makes the data of an errant member that has opened the store's data. The mark makes all older copies errant instead. before
+// is the member's view before it wrote the token.
+func (r *run) acceptErrant(ctx context.Context, before view) error {
+	if before.find(r.Order.Token) >= 0 {
+		err := r.db.exec(ctx, "UPDATE pentad.token SET fork = CONCAT_WS(',', NULLIF(fork, ''), ?) WHERE token = ?", mark, r.Order.Token)
+		if err != nil {
+			return err
 		}
 	}
-	return own, r.detach(ctx, own)
+	if err := r.db.exec(ctx, "SET GLOBAL gtid_strict_mode = 1"); err != nil {
+		return err
+	}
+	return r.note(func(n *notes) { n.Origin = originNote{} })
+}
+
+// takeOver returns when the member has no source, and all writes that it must have as the primary.
+func (r *run) takeOver(ctx context.Context, before notes) error {
+	own, _, err := r.closeAndDrain(ctx)
+	if err != nil {
+		return err
+	}
+	if before.Primary != nil && r.startedClosed.Load() && !r.faults.skipReclaim.Active() {
+		if err = r.reclaim(ctx, own); err != nil {
+			return err
+		}
+	}
+	return r.detach(ctx)
 }
 
 // reclaim fetches the writes that a restarted primary has sent to its replicas, but no longer has itself (rule 11 of stores).
-func (r *run) reclaim(ctx context.Context, own view) (view, error) {
+func (r *run) reclaim(ctx context.Context, own view) error {
 	r.Doing("compare", "")
 	for _, p := range r.askAll(ctx, r.Others(), reclaimLimit, func(peer) bool { return false }) {
 		ahead := p.history
 		ahead.state = append(p.received().list(), p.state...)
 		if p.err != nil || p.open || p.lineage != own.lineage || p.token() > r.Order.Token || p.token() < own.token() ||
-			own.at().covers(ahead.at()) || !own.within(ahead) {
+			own.at().covers(ahead.at()) || !own.within(ahead) || !p.feeds(own.at()) {
 			continue
 		}
 		// Writes that an administrator made at that replica don't belong to the store.
@@ -224,10 +294,10 @@ func (r *run) reclaim(ctx context.Context, own view) (view, error) {
 			own, err = r.db.look(ctx)
 		}
 		if err != nil {
-			return own, err
+			return err
 		}
 	}
-	return own, ctx.Err()
+	return ctx.Err()
 }
 
 // setWaiting makes commits wait for a replica if the Store is synchronous. It never weakens a database that it has only adopted: Inspect

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,6 +16,12 @@ var errNoSetup = errors.New("the table pentad.token is missing or empty: run the
 type view struct {
 	history
 	open bool
+	// logged is gtid_binlog_state. errant has those of its transactions that don't belong to the store, and the state lacks them.
+	logged, errant []gtid
+	// loose says that gtid_strict_mode is off, as it is at an errant member.
+	loose bool
+	// marks counts how often an errant member was opened.
+	marks int
 	// applied is gtid_slave_pos, from which a replica asks its source to go on.
 	applied     position
 	binlogIndex string
@@ -38,6 +45,15 @@ func (l link) usesGTIDs() bool { return l["Using_Gtid"] == "Slave_Pos" }
 // streams reports whether the source has accepted the replica's position. It then sends the name of a binlog.
 func (l link) streams() bool {
 	return l["Slave_IO_Running"] == "Yes" && l.applies() && l["Master_Log_File"] != ""
+}
+
+// applyError returns the number of the error that has stopped the applying thread, or 0.
+func (l link) applyError() int {
+	if l.applies() {
+		return 0
+	}
+	number, _ := strconv.Atoi(l["Last_SQL_Errno"])
+	return number
 }
 
 // failure returns the last error of one of the two threads.
@@ -77,21 +93,21 @@ func (s *session) links(ctx context.Context) (main link, named []string, _ error
 
 func (s *session) look(ctx context.Context) (v view, err error) {
 	var logged, applied string
-	err = s.QueryRowContext(ctx, "SELECT NOT @@read_only, @@global.server_id, @@gtid_binlog_state, @@gtid_slave_pos, COALESCE(@@log_bin_index, '')").
-		Scan(&v.open, &v.serverID, &logged, &applied, &v.binlogIndex)
+	err = s.QueryRowContext(ctx, `SELECT NOT @@read_only, NOT @@gtid_strict_mode, @@global.server_id, @@gtid_binlog_state, @@gtid_slave_pos,
+		COALESCE(@@log_bin_index, '')`).Scan(&v.open, &v.loose, &v.serverID, &logged, &applied, &v.binlogIndex)
 	if err != nil {
 		return v, err
 	}
-	if v.state, err = parseGTIDs(logged); err != nil {
+	if v.logged, err = parseGTIDs(logged); err != nil {
 		return v, err
 	}
 	if v.applied, err = parsePosition(applied); err != nil {
 		return v, err
 	}
-	v.state = append(v.state, v.applied.list()...)
 	if v.link, v.named, err = s.links(ctx); err != nil {
 		return v, err
 	}
+	v = v.without(slices.DeleteFunc(slices.Clone(v.logged), func(g gtid) bool { return !v.unreplicated(g) }))
 	tokens, err := s.rows(ctx, "SELECT token, fork, opened FROM pentad.token ORDER BY token")
 	if isError(err, errNoSuchTable) || err == nil && len(tokens) == 0 {
 		return v, errNoSetup
@@ -106,6 +122,7 @@ func (s *session) look(ctx context.Context) (v view, err error) {
 			return v, fmt.Errorf("the table pentad.token has a damaged row: %w", err)
 		}
 		v.epochs = append(v.epochs, epoch{token, fork})
+		v.marks += strings.Count(","+r["fork"], ","+mark)
 	}
 	return v, nil
 }
