@@ -129,10 +129,8 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if err != nil {
 		return nil, err
 	}
-	if config.Listen.GRPC != "" {
-		if err := p.addStores(metrics); err != nil {
-			return nil, err
-		}
+	if err := p.addStores(metrics); err != nil {
+		return nil, err
 	}
 	if replica != nil {
 		p.renewal.KeepCopy(replica.state.Save)
@@ -172,7 +170,7 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	return p, nil
 }
 
-// addStores creates the parts that drive the cluster's members of stores and grant them permits.
+// addStores creates the parts that drive the cluster's members of stores and, with listen.grpc, grant them permits.
 func (p *Process) addStores(metrics prometheus.Registerer) (err error) {
 	p.orders, err = orders.New(orders.Config{
 		Cluster: p.config.Cluster, Intent: p.intent, Identity: p.identity, Servers: p.servers(process.Nearest), Dial: p.cut.Dialer(), Log: p.log,
@@ -181,7 +179,7 @@ func (p *Process) addStores(metrics prometheus.Registerer) (err error) {
 		},
 		Report: func(store string, report *modelpb.StoreReport) error { return p.agent.ReportStore(store, report) },
 	})
-	if err != nil {
+	if err != nil || p.config.Listen.GRPC == "" {
 		return err
 	}
 	var servers []stream.Peer
@@ -254,7 +252,7 @@ type Status struct {
 	agent.Status
 	// Standby is what an inactive replica waits for. It is empty for the active one.
 	Standby string `json:"standby,omitempty"`
-	// Stores and Permits are nil in a cluster without stores.
+	// Permits is nil without listen.grpc.
 	Stores  *orders.Status  `json:"stores,omitempty"`
 	Permits *permits.Status `json:"permits,omitempty"`
 	// Catalog is nil while no part of the agent reads the catalog.
@@ -271,9 +269,11 @@ func (p *Process) status() any {
 	s := Status{Place: p.config.Place, Version: process.Version(), Status: p.agent.Status(), Certificate: p.renewal.Status()}
 	s.Catalog = p.mirror.Status()
 	s.Registries = p.registries.Status()
-	if p.orders != nil {
-		stores, held := p.orders.Status(), p.permits.Status()
-		s.Stores, s.Permits = &stores, &held
+	stores := p.orders.Status()
+	s.Stores = &stores
+	if p.permits != nil {
+		held := p.permits.Status()
+		s.Permits = &held
 	}
 	if p.imports != nil {
 		imports := p.imports.Status()
@@ -311,8 +311,8 @@ func (p *Process) Run(ctx context.Context) error {
 		group.Go(func() error { return p.pods.Run(ctx) })
 		group.Go(func() error { return p.authorities.Run(ctx) })
 	}
-	if p.orders != nil {
-		group.Go(func() error { return p.orders.Run(ctx) })
+	group.Go(func() error { return p.orders.Run(ctx) })
+	if p.permits != nil {
 		group.Go(func() error { return p.permits.Run(ctx) })
 	}
 	return group.Wait()

@@ -36,6 +36,9 @@ type BankConfig struct {
 	Asynchronous bool
 	// NoPermits declares the stores without permits.
 	NoPermits bool
+	// Pair replaces both stores by one synchronous store, "pair", with members in the first two centers. No Unitization uses it. With
+	// NoPermits, the agents then have no listen.grpc.
+	Pair bool
 }
 
 // Validate returns an error that says what to install, if the database's programs are missing.
@@ -164,6 +167,8 @@ func (s *Site) declareBank(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err = c.Unitizations().Apply(ctx, s.bank.unitization(), options)
+	if !s.bank.Pair {
+		_, err = c.Unitizations().Apply(ctx, s.bank.unitization(), options)
+	}
 	return err
 }

@@ -43,6 +43,9 @@ func (s *Site) layBank() error {
 		return err
 	}
 	s.bank = &bank{BankConfig: s.cfg.Bank, stores: []BankStore{{Name: "sync", Synchronous: true}, {Name: "async"}}}
+	if s.bank.Pair {
+		s.bank.stores = []BankStore{{Name: "pair", Synchronous: true}}
+	}
 	if s.bank.folder, err = os.MkdirTemp("", "pentad-bank-"); err != nil {
 		return err
 	}
@@ -94,7 +97,11 @@ func (s *Site) layBank() error {
 
 // placeMembers gives a store a member in each center.
 func (s *Site) placeMembers(store *BankStore) error {
-	for _, place := range s.estate.Places() {
+	places := s.estate.Places()
+	if s.bank.Pair {
+		places = places[:2]
+	}
+	for _, place := range places {
 		name := fmt.Sprintf("keeper-%s-%s", store.Name, place.Center)
 		at, _, err := s.listen(name, grpcListener, databaseListener, linkListener)
 		if err != nil {
@@ -121,6 +128,9 @@ func (s *Site) layKeeper(spec Spec, store string, m BankMember, server databaseS
 		Certificates: identity.Files{Cert: file("tls.crt"), Key: file("tls.key"), CA: file("ca.crt")},
 		Agent:        keeper.Agent{Cluster: m.Cluster(), Permits: []string{s.centers[m.Center].agent}}, Relays: s.Relays(m.Center),
 		Drivers: server.drivers,
+	}
+	if s.centers[m.Center].agent == "" {
+		config.Agent.Permits = nil
 	}
 	text, err := yaml.Marshal(config)
 	if err != nil {

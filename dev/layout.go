@@ -203,7 +203,7 @@ func (s *Site) layRelays(place Place, servers []server.Peer) error {
 func (s *Site) layAgent(place Place, servers []server.Peer) error {
 	name := AgentName(place.Center)
 	names := []string{adminListener}
-	if len(s.stores) > 0 || s.cfg.Bank != nil {
+	if bank := s.cfg.Bank; len(s.stores) > 0 || bank != nil && (!bank.Pair || !bank.NoPermits) {
 		names = append(names, grpcListener)
 	}
 	at, listeners, err := s.listen(name, names...)

@@ -14,6 +14,7 @@ func newStoreCommand() *cobra.Command {
 		Long: `A Store is an object of the API. It declares a database with a primary and standbys in several centers. "pentad keeper" runs beside
 each member, and carries out the orders of switchovers. See docs/concepts/stores.md.`,
 	}
-	cmd.AddCommand(cli.Older(newKeeperCommand("run"), "keeper"), newStoreDSNCommand(), newStoreListCommand(), newStoreMaintenanceCommand(), newStoreShowCommand())
+	cmd.AddCommand(cli.Older(newKeeperCommand("run"), "keeper"), newStoreDSNCommand(), newStoreListCommand(), newStoreMaintenanceCommand(), newStoreMoveCommand(),
+		newStoreShowCommand())
 	return cmd
 }

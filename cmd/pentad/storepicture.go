@@ -90,10 +90,10 @@ func writeLosses(out io.Writer, m answers.StoreMove) {
 	case m.Loss != nil:
 		plain.Line(out, "  lost: %s", describeLoss(*m.Loss))
 	case m.Estimate != nil:
-		plain.Line(out, "  lost: an estimate until %s is back: the writes of %s (%d bytes), which is the last reported lag, and any after that report",
+		plain.Line(out, "  lost: unknown; an estimate until %s is back: the writes of %s (%d bytes), which is the last reported lag, and any after that report",
 			m.From, brief(m.Estimate.Age), m.Estimate.Bytes)
 	case m.LossUnknown:
-		plain.Line(out, "  lost: unknown until %s is back", m.From)
+		plain.Line(out, "  lost: unknown until %s is back, and has compared its log with the new primary's", m.From)
 	}
 	for _, l := range m.OtherLosses {
 		plain.Line(out, "  removed at %s when it followed: %s", l.Member, describeLoss(l))
@@ -103,8 +103,10 @@ func writeLosses(out io.Writer, m answers.StoreMove) {
 func describeLoss(l answers.StoreLoss) string {
 	text := fmt.Sprintf("%d transactions (%d bytes)", l.Transactions, l.Bytes)
 	switch {
+	case l.Uncounted != "" && l.Transactions == 0:
+		text = "unknown: " + l.Uncounted
 	case l.Uncounted != "":
-		text = fmt.Sprintf("an unknown number of transactions (%d counted): %s", l.Transactions, l.Uncounted)
+		text = fmt.Sprintf("unknown, at least %d transactions: %s", l.Transactions, l.Uncounted)
 	case l.Transactions == 0:
 		return "nothing, as " + l.Member + " has checked"
 	case l.Transactions == 1:

@@ -68,7 +68,11 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 				lag = brief(slices.MaxFunc(members, func(a, b answers.StoreMember) int { return cmp.Compare(a.Lag, b.Lag) }).Lag)
 			}
 		}
-		rows = append(rows, []string{s.Name, driverOf(s), s.Replication, s.Primary, s.State, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
+		replication := s.Replication
+		if s.Degraded != "" {
+			replication += ",Degraded"
+		}
+		rows = append(rows, []string{s.Name, driverOf(s), replication, s.Primary, s.State, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
 		for _, line := range maintenanceLines(s) {
 			red = append(red, s.Name+": "+line)
 		}
@@ -84,6 +88,9 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 
 func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 	plain.Line(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
+	if s.Degraded != "" {
+		plain.Line(b, "DEGRADED: a Disaster may lose acknowledged writes, because %s.", s.Degraded)
+	}
 	if s.Switchover != "" {
 		plain.Line(b, "A switchover moves it now: see `pentad switchover explain %s`.", s.Switchover)
 	}

@@ -80,11 +80,11 @@ func TestTheListOfStoresNamesTheFirstRedCheck(t *testing.T) {
 
 func TestALossIsCountedEstimatedOrUnknown(t *testing.T) {
 	for want, m := range map[string]answers.StoreMove{
-		"lost: nothing, as hz-a has checked":                             {Loss: &answers.StoreLoss{Member: "hz-a"}},
-		"lost: an unknown number of transactions (0 counted): log ended": {Loss: &answers.StoreLoss{Uncounted: "log ended"}},
-		"an estimate until hz-a is back: the writes of 300ms (9 bytes)":  {From: "hz-a", Estimate: &answers.StoreLag{Age: 300 * time.Millisecond, Bytes: 9}},
-		"lost: unknown until hz-a is back":                               {From: "hz-a", LossUnknown: true},
-		"removed at sz-a when it followed: 1 transaction (8 bytes)":      {OtherLosses: []answers.StoreLoss{{Member: "sz-a", Transactions: 1, Bytes: 8}}},
+		"lost: nothing, as hz-a has checked":                            {Loss: &answers.StoreLoss{Member: "hz-a"}},
+		"lost: unknown: log ended":                                      {Loss: &answers.StoreLoss{Uncounted: "log ended"}},
+		"an estimate until hz-a is back: the writes of 300ms (9 bytes)": {From: "hz-a", Estimate: &answers.StoreLag{Age: 300 * time.Millisecond, Bytes: 9}},
+		"lost: unknown until hz-a is back":                              {From: "hz-a", LossUnknown: true},
+		"removed at sz-a when it followed: 1 transaction (8 bytes)":     {OtherLosses: []answers.StoreLoss{{Member: "sz-a", Transactions: 1, Bytes: 8}}},
 	} {
 		var got bytes.Buffer
 		writeMove(&got, m)

@@ -29,7 +29,7 @@ docs/guides/run/switchover.md.`,
 		Args: cli.ExactArgs(),
 	}
 	cmd.AddCommand(object.Commands(v1alpha1.KindSwitchover, (*client.Client).Switchovers)...)
-	cmd.AddCommand(newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand())
+	cmd.AddCommand(newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand(), newSwitchoverRedoCommand())
 	return cmd
 }
 
@@ -113,7 +113,10 @@ func writePlan(out io.Writer, s *v1alpha1.Switchover) {
 	}
 	_ = table.Flush()
 	if s.Spec.AcceptDataLoss {
-		fmt.Fprintln(out, "  DATA LOSS is accepted: asynchronous stores lose the writes that were not copied yet")
+		fmt.Fprintln(out, "  DATA LOSS is accepted: stores lose the acknowledged writes that were not copied yet")
+	}
+	for _, store := range s.Spec.WithoutStandby {
+		fmt.Fprintf(out, "  store %s opens WITHOUT A STANDBY: until one has caught up, only its primary has the writes that it acknowledges\n", store)
 	}
 	for _, old := range s.Spec.OldPrimaries {
 		fmt.Fprintf(out, "  store %s is NOT FENCED but declared %s: if its old primary still runs, there are two writers\n", old.Store, old.Fact)

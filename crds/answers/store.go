@@ -36,6 +36,8 @@ type Store struct {
 	Primary    string `json:"primary"`
 	Token      string `json:"token,omitempty"`
 	Switchover string `json:"switchover,omitempty"`
+	// Degraded says why a Synchronous store may have acknowledged writes that only its primary has.
+	Degraded string `json:"degraded,omitempty"`
 	// Light is the worst light of the checks. It is empty for the driver webhook, which has no precheck.
 	Light string `json:"light,omitempty"`
 	// Members are in the order of the spec.
@@ -150,9 +152,9 @@ type StoreMove struct {
 	Parts []StorePart `json:"parts,omitempty"`
 	// Loss is set when the old primary has counted the transactions that only it had.
 	Loss *StoreLoss `json:"loss,omitempty"`
-	// LossUnknown says that a Disaster may have lost acknowledged writes, and that the old primary has not counted them yet.
+	// LossUnknown says that the primary has moved, and that the old one has not compared its log with the new one's yet.
 	LossUnknown bool `json:"lossUnknown,omitempty"`
-	// Estimate stands in for Loss while LossUnknown is set. It is nil if no lag was reported.
+	// Estimate stands in for Loss while LossUnknown is set. It is nil if no lag was reported, or if no acknowledged write should be lost.
 	Estimate *StoreLag `json:"estimate,omitempty"`
 	// OtherLosses are writes that members removed when they followed this switchover, but that no known switchover lost.
 	OtherLosses []StoreLoss `json:"otherLosses,omitempty"`

@@ -148,6 +148,13 @@ type StoreStatus struct {
 	// compare the data of both sides.
 	// +optional
 	TwoWritersPossible string `json:"twoWritersPossible,omitempty"`
+	// degraded says why a Synchronous store may have acknowledged writes that only its primary has. It is empty again when the primary waits
+	// for its standbys, and has proved that they have all earlier writes.
+	// +optional
+	Degraded string `json:"degraded,omitempty"`
+	// withoutStandby says that the primary of a degraded store waits for no standby.
+	// +optional
+	WithoutStandby bool `json:"withoutStandby,omitempty"`
 	// conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
 	// the members have keepers, and KeepersInCharge after the first maintenance.
 	// +optional

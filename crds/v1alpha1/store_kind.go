@@ -65,7 +65,12 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 		{"Token", "The highest token ordered; the store refuses lower ones.", func(s *Store) any {
 			return orUnset(s.Status.Token)
 		}},
-		{"Replication", "What an acknowledged write means.", func(s *Store) any { return string(s.Spec.Replication) }},
+		{"Replication", "What an acknowledged write means.", func(s *Store) any {
+			if s.Status.Degraded != "" {
+				return string(s.Spec.Replication) + ",Degraded"
+			}
+			return string(s.Spec.Replication)
+		}},
 		{"Switchover", "The one that moves the store now.", func(s *Store) any { return orUnset(s.Status.Switchover) }},
 	},
 	Wide: []column[*Store]{
@@ -138,6 +143,8 @@ func storeReady(store *Store) readiness {
 	case status.TwoWritersPossible != "":
 		return ready("TwoWritersPossible", "it takes writes in "+status.Primary+"; since switchover "+
 			status.TwoWritersPossible+" it may have had two writers: compare both sides")
+	case status.Degraded != "":
+		return ready("Degraded", "it takes writes in "+status.Primary+", but a Disaster may lose acknowledged ones, because "+status.Degraded)
 	default:
 		return ready("Open", "it takes writes in "+status.Primary)
 	}

@@ -34,7 +34,7 @@ const (
 	SwitchoverDrill SwitchoverMode = "Drill"
 )
 
-// SwitchoverSpec says what moves. Exactly one of evacuate, moves and returnToBaseline must be set.
+// SwitchoverSpec says what moves. Exactly one of evacuate, moves and returnToBaseline must be set, or none if stores is.
 type SwitchoverSpec struct {
 	// mode is Planned, Disaster or Drill. Planned waits for the old side. Disaster waits only until the permits of unreachable
 	// processes have ended. Drill moves the writers as Planned does.
@@ -53,6 +53,12 @@ type SwitchoverSpec struct {
 	// returnToBaseline moves everything back to the baseline, which the specs of Unitizations and Stores declare.
 	// +optional
 	ReturnToBaseline bool `json:"returnToBaseline,omitempty"`
+	// stores moves the primaries of stores, which need no Unitization. The shards of units that use such a store are frozen meanwhile, and
+	// keep their cells unless another field moves them.
+	// +optional
+	// +listType=map
+	// +listMapKey=store
+	Stores []StoreTarget `json:"stores,omitempty"`
 	// deadline is a time, such as 2026-01-31T12:00:00Z. If the switchover is not committed by then, it rolls back by itself. After the
 	// deadline it can't be approved. Empty: an hour after the creation.
 	// +optional
@@ -62,13 +68,27 @@ type SwitchoverSpec struct {
 	// +listType=map
 	// +listMapKey=store
 	OldPrimaries []OldPrimary `json:"oldPrimaries,omitempty"`
-	// acceptDataLoss allows a Disaster with stores that replicate asynchronously.
+	// withoutStandby names Synchronous stores that have too few members left to acknowledge a commit. Their primaries, new or old, open
+	// without waiting for a standby. Such a store is degraded until its standbys have caught up. Only for mode Disaster.
+	// +optional
+	// +listType=set
+	WithoutStandby []string `json:"withoutStandby,omitempty"`
+	// acceptDataLoss allows a Disaster that may lose acknowledged writes: of a store that is Asynchronous or degraded, or that has more than
+	// two members and is in withoutStandby.
 	// +optional
 	AcceptDataLoss bool `json:"acceptDataLoss,omitempty"`
 	// supersedes names a committed switchover that can't finish. This switchover takes over its shards and stores. Only for mode
 	// Disaster.
 	// +optional
 	Supersedes string `json:"supersedes,omitempty"`
+}
+
+// StoreTarget says where the primary of a store moves.
+type StoreTarget struct {
+	// store is the name of the Store.
+	Store string `json:"store"`
+	// toPrimary is the center of the store's primary afterwards.
+	ToPrimary string `json:"toPrimary"`
 }
 
 // Evacuation says which place everything leaves. Exactly one field must be set.
@@ -219,7 +239,7 @@ type MeasuredStore struct {
 	// machines, and includes any time in which nobody tried to write.
 	// +optional
 	WithoutWrites *metav1.Duration `json:"withoutWrites,omitempty"`
-	// lost is what the old primary had committed, and the new one doesn't have (RPO). After a Disaster, it is empty until the old primary is back.
+	// lost is what the old primary had committed, and the new one doesn't have (RPO). While it is empty, the loss is unknown.
 	// +optional
 	Lost *LostWrites `json:"lost,omitempty"`
 	// estimate stands in for lost after a Disaster with an Asynchronous store, until the old primary is back.
@@ -236,14 +256,14 @@ type LossEstimate struct {
 	Bytes int64 `json:"bytes,omitempty"`
 }
 
-// LostWrites are transactions that only the old primary had. In a Synchronous store, none of them was acknowledged.
+// LostWrites are transactions that only the old primary had. In a Synchronous store that was not degraded, none of them was acknowledged.
 type LostWrites struct {
 	// transactions is their number.
 	Transactions int64 `json:"transactions"`
 	// bytes is their size in the database's log.
 	// +optional
 	Bytes int64 `json:"bytes,omitempty"`
-	// uncounted says why they could not be counted. It is empty if the numbers are exact.
+	// uncounted says why the loss is unknown. The numbers are then only a lower bound, and 0 doesn't mean that nothing was lost.
 	// +optional
 	Uncounted string `json:"uncounted,omitempty"`
 }

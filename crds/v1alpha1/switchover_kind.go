@@ -78,6 +78,8 @@ func moved(spec *SwitchoverSpec) string {
 		return "out of center " + spec.Evacuate.Center
 	case spec.ReturnToBaseline:
 		return "to the baseline"
+	case len(spec.Moves) == 0 && len(spec.Stores) > 0:
+		return few(spec.Stores, func(s StoreTarget) string { return s.Store + ">" + s.ToPrimary })
 	}
 	return few(spec.Moves, func(move Move) string {
 		to := strings.Join(move.ToCenters, "+")

@@ -19,6 +19,8 @@ const (
 	MaxMoveCenters = MaxCells
 	// MaxOldPrimaries is the most items in spec.oldPrimaries.
 	MaxOldPrimaries = 1024
+	// MaxSwitchoverStores is the most items in spec.stores, and in spec.withoutStandby.
+	MaxSwitchoverStores = 1024
 )
 
 // Running reports whether a switchover in this phase holds locks, because it was approved and has not ended.
@@ -35,11 +37,13 @@ func ValidateSwitchover(switchover *Switchover) field.ErrorList {
 	path, spec := field.NewPath("spec"), &switchover.Spec
 	errs = append(errs, validateEnum(path.Child("mode"), spec.Mode, SwitchoverPlanned, SwitchoverDisaster,
 		SwitchoverDrill)...)
-	if !exactlyOne(spec.Evacuate != nil, len(spec.Moves) > 0, spec.ReturnToBaseline) {
-		errs = append(errs, field.Invalid(path, given(spec), "must have exactly one of evacuate, moves and returnToBaseline"))
+	if n := len(given(spec)); n > 1 || n == 0 && len(spec.Stores) == 0 {
+		errs = append(errs, field.Invalid(path, given(spec), "must have exactly one of evacuate, moves and returnToBaseline, or only stores"))
 	}
 	errs = append(errs, validateEvacuation(path.Child("evacuate"), spec.Evacuate)...)
 	errs = append(errs, validateMoves(path.Child("moves"), spec.Moves)...)
+	errs = append(errs, validateStoreTargets(path.Child("stores"), spec.Stores)...)
+	errs = append(errs, validateWithoutStandby(path.Child("withoutStandby"), spec.WithoutStandby)...)
 	if created := switchover.CreationTimestamp; spec.Deadline != nil && !created.IsZero() &&
 		!spec.Deadline.After(created.Time) {
 		errs = append(errs, field.Invalid(path.Child("deadline"), spec.Deadline.UTC().Format(time.RFC3339),
@@ -81,6 +85,7 @@ func onlyInDisaster(path *field.Path, spec *SwitchoverSpec) field.ErrorList {
 		set  bool
 	}{
 		{"oldPrimaries", len(spec.OldPrimaries) > 0},
+		{"withoutStandby", len(spec.WithoutStandby) > 0},
 		{"acceptDataLoss", spec.AcceptDataLoss},
 		{"supersedes", spec.Supersedes != ""},
 	} {
@@ -187,6 +192,37 @@ func validateCenters(path *field.Path, centers []string) field.ErrorList {
 	return errs
 }
 
+func validateStoreTargets(path *field.Path, targets []StoreTarget) (errs field.ErrorList) {
+	if len(targets) > MaxSwitchoverStores {
+		return field.ErrorList{field.TooMany(path, len(targets), MaxSwitchoverStores)}
+	}
+	seen := map[string]bool{}
+	for i, target := range targets {
+		path := path.Index(i)
+		bad := validateLabel(path.Child("store"), target.Store, "orders")
+		if len(bad) == 0 && seen[target.Store] {
+			bad = append(bad, duplicate(path.Child("store"), target.Store, "a store has one primary"))
+		}
+		seen[target.Store] = true
+		errs = slices.Concat(errs, bad, validateLabel(path.Child("toPrimary"), target.ToPrimary, "sh-a"))
+	}
+	return errs
+}
+
+func validateWithoutStandby(path *field.Path, stores []string) (errs field.ErrorList) {
+	if len(stores) > MaxSwitchoverStores {
+		return field.ErrorList{field.TooMany(path, len(stores), MaxSwitchoverStores)}
+	}
+	for i, store := range stores {
+		bad := validateLabel(path.Index(i), store, "orders")
+		if len(bad) == 0 && slices.Contains(stores[:i], store) {
+			bad = append(bad, duplicate(path.Index(i), store, "once is enough"))
+		}
+		errs = append(errs, bad...)
+	}
+	return errs
+}
+
 func validateOldPrimaries(path *field.Path, old []OldPrimary) field.ErrorList {
 	if len(old) > MaxOldPrimaries {
 		return field.ErrorList{field.TooMany(path, len(old), MaxOldPrimaries)}
@@ -219,6 +255,8 @@ func ValidateSwitchoverUpdate(switchover, old *Switchover) field.ErrorList {
 		{"evacuate", now.Evacuate, was.Evacuate},
 		{"moves", now.Moves, was.Moves},
 		{"returnToBaseline", now.ReturnToBaseline, was.ReturnToBaseline},
+		{"stores", now.Stores, was.Stores},
+		{"withoutStandby", now.WithoutStandby, was.WithoutStandby},
 		{"deadline", now.Deadline, was.Deadline},
 		{"oldPrimaries", now.OldPrimaries, was.OldPrimaries},
 		{"acceptDataLoss", now.AcceptDataLoss, was.AcceptDataLoss},

@@ -25,7 +25,13 @@ func Warnings(object, old Object, lookup Lookup, services []string) (all []strin
 		all = append(all, mistyped("spec.region", o.Spec.Region, regions)...)
 	case *ServicePolicy:
 		all = append(all, mistyped("spec.service", o.Spec.Service, services)...)
+	case *Store:
+		was, _ := old.(*Store)
+		all = append(all, storeWarnings(o, was)...)
 	case *Switchover:
+		if old == nil {
+			all = append(all, StoresLeftBehind(&o.Spec, lookup)...)
+		}
 		if old == nil && o.Spec.Mode == SwitchoverDrill && !o.Spec.DryRun {
 			all = append(all, "spec.mode: Drill moves the writers, as Planned does: to see what would happen, set spec.dryRun: true")
 		}

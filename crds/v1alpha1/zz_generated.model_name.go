@@ -496,6 +496,11 @@ func (in StoreStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in StoreTarget) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.StoreTarget"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Subset) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Subset"
 }

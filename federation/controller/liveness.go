@@ -48,6 +48,7 @@ func (l *leadership) watchClusters(ctx context.Context) {
 				measureFrom = now.Add(measureRetry)
 			}
 		}
+		l.propose(ctx, resyncs(view.Ownership(), evidence))
 		if view.Level() >= v1alpha1.ConditionsLevel {
 			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
 			observed = append(observed, precheckObservations(evidence)...)

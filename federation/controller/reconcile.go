@@ -85,6 +85,9 @@ func (n *round) newReport(r report) (*intentpb.StoreReport, bool) {
 		stored.Primary, stored.Before = r.Primary, r.Before
 		return stored, ok && known.Reports[r.member] != r.Report
 	}
+	if store.Proves(r.member, r.uid, r.Report) {
+		return stored, true
+	}
 	o := n.state.Switchovers[store.Order.Switchover]
 	plain := r.Report
 	plain.Primary, plain.Before = false, 0 // only restored stores, whose primary is unknown, need these fields

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/unitization/switchover"
 )
 
 const (
@@ -67,6 +68,18 @@ func measurements(all []stores.Evidence) (due []*intentpb.Measurement) {
 		}
 	}
 	return due
+}
+
+// resyncs returns a proposal for each degraded store whose standbys have caught up.
+func resyncs(state switchover.State, all []stores.Evidence) (proposals []proposal) {
+	for _, e := range all {
+		if owned := state.Stores[e.Store.Name]; owned != nil && owned.NeedsResync() && stores.CaughtUp(e) {
+			proposals = append(proposals, proposal{why: "the standbys of the degraded store " + e.Store.Name + " have caught up", command: &intentpb.Command{
+				Operation: &intentpb.Command_Resync{Resync: &intentpb.Resync{Store: e.Store.Name, Token: owned.Token}},
+			}})
+		}
+	}
+	return proposals
 }
 
 // measureProposal returns the proposal that writes measurements.

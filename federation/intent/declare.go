@@ -18,6 +18,10 @@ const (
 	defaultPermit = 5 * time.Second
 	// defaultDeadline is how long after its creation a switchover without a deadline can be approved.
 	defaultDeadline = time.Hour
+	// termsLevel is the lowest level at which the hash of a Disaster's plan covers what its operator has accepted and confirmed.
+	termsLevel = 5
+	// degradedLevel is the lowest level at which a store can be degraded.
+	degradedLevel = 5
 )
 
 // declare updates the ownership with what an object declares, or lets the rules of a kind that acts admit it.
@@ -62,6 +66,7 @@ func (e *entry) plan(o *v1alpha1.Switchover) field.ErrorList {
 		return errs
 	}
 	r := request(o)
+	r.HashTerms = e.state.members.level >= termsLevel
 	plan, problems := switchover.MakePlan(world(e.state.objects, e.state.members.level), e.state.ownership, r)
 	if len(problems) > 0 {
 		return fieldErrors(problems)
@@ -112,11 +117,12 @@ func fieldErrors(problems []switchover.Problem) field.ErrorList {
 	return errs
 }
 
-func declareStore(o *v1alpha1.Store) switchover.DeclareStore {
+func declareStore(o *v1alpha1.Store, level uint32) switchover.DeclareStore {
 	d := switchover.DeclareStore{
 		Store: o.Name, Primary: o.Spec.Primary, HoldsPermit: o.Spec.HoldsPermit,
 		Synchronous: o.Spec.Replication == v1alpha1.ReplicationSynchronous,
 		Elects:      o.Spec.Driver() == v1alpha1.DriverQuorum,
+		Provable:    level >= degradedLevel && o.Spec.CanRunWithoutStandby(),
 	}
 	for _, m := range o.Spec.Members {
 		d.Members = append(d.Members, m.Center)
@@ -191,7 +197,7 @@ func shards(ranges []v1alpha1.ShardRange) []switchover.Shards {
 func request(o *v1alpha1.Switchover) switchover.Request {
 	r := switchover.Request{
 		Mode: switchover.Planned, ToBaseline: o.Spec.ReturnToBaseline,
-		AcceptDataLoss: o.Spec.AcceptDataLoss, Supersedes: o.Spec.Supersedes,
+		AcceptDataLoss: o.Spec.AcceptDataLoss, Supersedes: o.Spec.Supersedes, WithoutStandby: slices.Clone(o.Spec.WithoutStandby),
 	}
 	if o.Spec.Mode == v1alpha1.SwitchoverDisaster {
 		r.Mode = switchover.Disaster
@@ -204,6 +210,9 @@ func request(o *v1alpha1.Switchover) switchover.Request {
 			Unitization: m.Unitization, Unit: m.Unit, ToUnit: m.ToUnit, Shards: shards(m.Shards),
 			ToCenters: slices.Clone(m.ToCenters), ToPrimary: m.ToPrimary,
 		})
+	}
+	for _, s := range o.Spec.Stores {
+		r.Stores = append(r.Stores, switchover.StoreRequest(s))
 	}
 	for _, p := range o.Spec.OldPrimaries {
 		if r.Facts == nil {

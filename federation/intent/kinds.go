@@ -49,7 +49,7 @@ var behaviours = []behaviour{
 			return &c, c.Status
 		},
 		declare: func(e *entry, o v1alpha1.Object, _ *Object) field.ErrorList {
-			return e.advance(declareStore(o.(*v1alpha1.Store)))
+			return e.advance(declareStore(o.(*v1alpha1.Store), e.state.members.level))
 		},
 		retire:  func(name string) switchover.Event { return switchover.RetireStore{Store: name} },
 		touched: func(a, b switchover.State) []string { return touched(a.Stores, b.Stores) },

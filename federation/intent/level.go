@@ -48,6 +48,8 @@ func levelOf(command *intentpb.Command) uint32 {
 		return max(contract.Level, v1alpha1.LevelOfKind(o.Act.GetKind()))
 	case *intentpb.Command_SetMeasured:
 		return MeasuredLevel
+	case *intentpb.Command_Resync:
+		return degradedLevel
 	case *intentpb.Command_RaiseLevel:
 		return o.RaiseLevel.GetLevel() // a server that doesn't know the new level stops here, before it meets later commands
 	}

@@ -67,6 +67,8 @@ func checkTransition(command *intentpb.Command) error {
 			positive("term", o.RemoveSession.GetTerm(), "the proposer's term"))
 	case *intentpb.Command_Reconcile:
 		return checkReconcile(o.Reconcile)
+	case *intentpb.Command_Resync:
+		return named("store", o.Resync.GetStore())
 	case *intentpb.Command_SetConditions:
 		return checkConditions(o.SetConditions)
 	case *intentpb.Command_SetMeasured:

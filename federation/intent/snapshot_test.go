@@ -132,7 +132,7 @@ func TestInvalidSnapshotsAreRefused(t *testing.T) {
 }
 
 func oneStore() switchover.State {
-	s, problems := switchover.State{Epoch: epoch << 31}.Apply(declareStore(store("a", "hz-a")))
+	s, problems := switchover.State{Epoch: epoch << 31}.Apply(declareStore(store("a", "hz-a"), Level))
 	if len(problems) > 0 {
 		panic(problems)
 	}

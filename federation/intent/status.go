@@ -130,6 +130,7 @@ func storeStatus(o *v1alpha1.Store, s *switchover.Store) v1alpha1.StoreStatus {
 	}
 	status.Primary, status.Token = s.Primary, decimal(s.Token)
 	status.Switchover, status.TwoWritersPossible = s.Lock, s.TwoWritersPossible
+	status.Degraded, status.WithoutStandby = s.Degraded, s.WithoutStandby
 	status.State = v1alpha1.StoreClosed
 	if s.Accepting {
 		status.State = v1alpha1.StoreOpen
@@ -227,7 +228,8 @@ func (e *entry) dataLoss(now *switchover.Switchover) string {
 	var lost []string
 	for _, move := range now.Plan.Stores {
 		store := e.state.ownership.Stores[move.Store]
-		if store.Synchronous || move.Primary == move.Target || e.reportedFence(was, move) {
+		guaranteed := store.Guaranteed() && (!move.WithoutStandby || len(store.Members) <= 2)
+		if guaranteed || move.Primary == move.Target || e.reportedFence(was, move) {
 			continue
 		}
 		held := store.Order.Position

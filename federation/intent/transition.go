@@ -62,6 +62,8 @@ func (e *entry) decide(command *intentpb.Command) field.ErrorList {
 		return e.advance(switchover.RemoveSession{ID: o.RemoveSession.GetId()})
 	case *intentpb.Command_Reconcile:
 		return e.reconcile(o.Reconcile)
+	case *intentpb.Command_Resync:
+		return e.advance(switchover.Resync{Store: o.Resync.GetStore(), Token: o.Resync.GetToken()})
 	case *intentpb.Command_SetConditions:
 		return e.setConditions(o.SetConditions)
 	case *intentpb.Command_SetMeasured:
@@ -102,7 +104,9 @@ func (e *entry) approve(a *intentpb.Approve) field.ErrorList {
 		plan = s.Plan // the switchover is approved already, or has ended: advance returns that error
 	} else {
 		var problems []switchover.Problem
-		plan, problems = switchover.MakePlan(world(e.state.objects, e.state.members.level), e.state.ownership, request(o))
+		r := request(o)
+		r.HashTerms = s != nil && s.Plan.Terms != "" // a plan from before the level rose keeps its hash
+		plan, problems = switchover.MakePlan(world(e.state.objects, e.state.members.level), e.state.ownership, r)
 		if len(problems) > 0 {
 			return fieldErrors(problems)
 		}

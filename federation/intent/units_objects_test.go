@@ -110,7 +110,7 @@ func TestOnlyAStoreWithTheDriverQuorumElects(t *testing.T) {
 		{Webhook: &v1alpha1.WebhookDriver{}}, {Postgres: database}, {MySQL: database}, {Patroni: database}, {Quorum: database},
 	} {
 		o := &v1alpha1.Store{Spec: v1alpha1.StoreSpec{Members: []v1alpha1.StoreMember{member}}}
-		if got, want := declareStore(o).Elects, member.Quorum != nil; got != want {
+		if got, want := declareStore(o, Level).Elects, member.Quorum != nil; got != want {
 			t.Errorf("driver %s: Elects is %t, want %t", o.Spec.Driver(), got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package intent
 
 import (
 	"maps"
+	"strings"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -18,6 +19,11 @@ func World(view View) switchover.World { return world(view.objects, view.members
 // before it proposes the switchover. Preview has no clock, so it doesn't check the deadline.
 func Preview(view View, o *v1alpha1.Switchover) field.ErrorList {
 	_, problems := switchover.MakePlan(World(view), view.ownership, request(o))
+	for i, p := range problems {
+		if p.Detail == switchover.NothingToMove {
+			problems[i].Detail = strings.Join(append([]string{p.Detail}, v1alpha1.StoresLeftBehind(&o.Spec, view.Lookup())...), "; ")
+		}
+	}
 	return fieldErrors(problems)
 }
 
@@ -76,7 +82,7 @@ func makeWorld(o objects) switchover.World {
 		}
 	}
 	for s := range o.Stores() {
-		w.Stores[s.Name] = switchover.StoreBaseline{Primary: s.Spec.Primary}
+		w.Stores[s.Name] = switchover.StoreBaseline{Primary: s.Spec.Primary, Keepers: s.Spec.HasKeepers()}
 	}
 	for u := range o.Unitizations() {
 		w.Unitizations[u.Name] = declaredUnits(u)

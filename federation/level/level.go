@@ -29,6 +29,8 @@
 // Level 5 adds:
 //   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
 //     Registries. Every command may name its actor.
+//   - Switchover.spec: stores and withoutStandby. Store.status: degraded and withoutStandby. The command Resync. The hash of a Disaster's
+//     plan covers its mode, acceptDataLoss, oldPrimaries and supersedes.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

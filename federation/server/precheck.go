@@ -79,6 +79,9 @@ func (s *operators) explainKeepers(e *Explanation, declared v1alpha1.Lookup, sta
 				}
 				return s.reportOf(move.Store, member).GetError()
 			})...)
+			if way := stores.Stalled(evidence, move); way != "" {
+				troubles = append(troubles, way)
+			}
 		}
 	}
 	e.Details = append(e.Details, troubles...)

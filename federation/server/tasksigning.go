@@ -156,6 +156,9 @@ func taskOf(declared *v1alpha1.Store, owned *switchover.Store, member string) fe
 		Order: fence.Order{Store: declared.Name, Action: fence.Open, Member: owned.Primary},
 		Self:  member, Driver: spec.Driver(), Acknowledgements: spec.AcknowledgementsNeeded(), HoldsPermit: spec.HoldsPermit,
 	}
+	if owned.WithoutStandby {
+		task.Acknowledgements = 0
+	}
 	if o := owned.Order; o != nil {
 		task.Order = fence.Order{
 			Store: declared.Name, Action: taskActions[o.Action], Member: o.Member, Token: o.Token, Switchover: o.Switchover, UID: o.UID,

@@ -20,6 +20,7 @@ const (
 	checkInstances = "instances"     // each member is another server
 	checkWriters   = "writers"       // at most one member is open
 	checkMembers   = "members"       // enough members are up for a fence and for the acknowledgements
+	checkGuarantee = "guarantee"     // a Synchronous store has each acknowledged write on a majority
 	checkClocks    = "clocks"        // the members' clocks agree
 	checkEqual     = "equalSettings" // the settings that must agree are the same at all members
 	checkDrill     = "drill"         // the primary has moved recently
@@ -48,6 +49,8 @@ type checker struct {
 	primary Member
 	// disaster says that the checks are for a Disaster.
 	disaster bool
+	// move is the switchover that the checks are for. It is zero while none is chosen.
+	move Move
 }
 
 func check(member, name, light, finding, remedy string) answers.StoreCheck {
@@ -124,7 +127,7 @@ func (c checker) lossLimit(member string, lag answers.StoreLag, verb string) ans
 
 // ofStore returns the checks that are about no single member.
 func (c checker) ofStore() []answers.StoreCheck {
-	return slices.Concat(c.instances(), c.writers(), c.enoughMembers(), c.clocks(), c.drill())
+	return slices.Concat(c.instances(), c.writers(), c.enoughMembers(), c.degraded(), c.clocks(), c.drill())
 }
 
 // centers returns the centers of the members that match.
@@ -158,26 +161,6 @@ func (c checker) writers() []answers.StoreCheck {
 	return []answers.StoreCheck{check("", checkWriters, answers.Red,
 		fmt.Sprintf("the members %s all accept writes, but only %s is the primary", strings.Join(open, ", "), c.primary.Center),
 		"stop the clients of the other members, save what they wrote there, and make these members standbys again")}
-}
-
-// enoughMembers counts the members that can take part. A primary with its acknowledgements is always a majority, so the same number is enough
-// for a fence.
-func (c checker) enoughMembers() []answers.StoreCheck {
-	needed := c.Store.Spec.AcknowledgementsNeeded() + 1
-	if needed == 1 {
-		return nil
-	}
-	missing := c.centers(func(m Member) bool { return !c.takesPart(m) || len(c.differences(m)) > 0 })
-	ready := len(c.Members) - len(missing)
-	finding := fmt.Sprintf("%d of %d members are ready, and a commit needs %d", ready, len(c.Members), needed)
-	remedy := "repair " + strings.Join(missing, ", ")
-	switch {
-	case ready < needed:
-		return []answers.StoreCheck{check("", checkMembers, answers.Red, finding, remedy+": a new primary could not acknowledge writes")}
-	case ready == needed && len(missing) > 0:
-		return []answers.StoreCheck{check("", checkMembers, answers.Yellow, finding, remedy+": writes stop if one more member fails")}
-	}
-	return []answers.StoreCheck{check("", checkMembers, answers.Green, finding, "")}
 }
 
 // clocks compares the keepers' clocks. Safety doesn't depend on them, so the check is never red.

@@ -104,7 +104,8 @@ func (m Member) outdated() (why, remedy string) {
 	case !m.Heard:
 		return fmt.Sprintf("this server has no reports from the agent of cluster %s", m.Cluster), seeAgent
 	case m.Findings == nil:
-		return fmt.Sprintf("the agent of cluster %s has reported no findings yet", m.Cluster), "wait a few seconds, then see the agent's log"
+		return fmt.Sprintf("the agent of cluster %s has reported no findings yet", m.Cluster),
+			"wait a few seconds, then see the agent's log; an agent of level 4 drives stores only if its configuration has listen.grpc"
 	case m.Findings.GetError() != "":
 		return "the agent gets no findings from the keeper: " + printable(m.Findings.GetError()), "check `pentad keeper` on the member's machine"
 	case m.Age > staleAfter:

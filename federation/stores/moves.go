@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/switchover"
 )
 
 // Moves returns what the last switchovers did to a store, the newest first. It includes deleted Switchovers that a keeper remembers.
@@ -48,13 +49,7 @@ func Measure(e Evidence, m Move) answers.StoreMove {
 			}
 		}
 	}
-	// A member may report one loss twice, if a later order interrupted its rewind. Only the first count is complete.
-	for _, reported := range e.member(m.Primary).Findings.GetMoves() {
-		if cause, ok := e.cause(m.Primary, reported); ok && cause.UID == m.UID {
-			out.Loss = lossOf(m.Primary, reported.GetLoss())
-			break
-		}
-	}
+	out.Loss = e.loss(m, out.Loss)
 	e.estimate(&out, m)
 	return out
 }
@@ -67,6 +62,9 @@ func deletedMoves(e Evidence) (all []answers.StoreMove) {
 			uid, ended := reported.GetSwitchoverUid(), fromUnixMicro(1000*reported.GetEndedUnixMs())
 			if _, known := e.move(uid); known {
 				continue
+			}
+			if _, caused := e.cause(member.Center, reported); switchover.IsResync(uid) && (caused || reported.GetLoss() == nil) {
+				continue // a resync moves nothing, so it is shown only with a loss that no switchover shows
 			}
 			i, ok := index[uid]
 			if !ok {
@@ -139,12 +137,13 @@ func (m Move) freeze() uint64 {
 	return epoch
 }
 
-// estimate sets the estimate of a Disaster whose loss is not counted yet (rule 13 of stores). An estimate in the status stays.
+// estimate marks a loss that is not counted yet as unknown, and sets the estimate of a Disaster that may have lost acknowledged writes (rule 13
+// of stores). An estimate in the status stays. The members of a quorum share one log, so none of them has a loss to count.
 func (e Evidence) estimate(out *answers.StoreMove, m Move) {
-	asynchronous := e.Store.Spec.Replication != v1alpha1.ReplicationSynchronous || out.Estimate != nil
 	moves := m.changedPrimary() || m.Status.Phase.Running() && m.Primary != m.ToPrimary
-	out.LossUnknown = out.Loss == nil && m.Spec.Mode == v1alpha1.SwitchoverDisaster && asynchronous && moves
-	if !out.LossUnknown {
+	out.LossUnknown = out.Loss == nil && moves && e.Store.Spec.Driver() != v1alpha1.DriverQuorum
+	lossy := e.Store.Spec.Replication != v1alpha1.ReplicationSynchronous || m.Spec.AcceptDataLoss && e.Store.Status.Degraded != "" || out.Estimate != nil
+	if !out.LossUnknown || m.Spec.Mode != v1alpha1.SwitchoverDisaster || !lossy {
 		out.Estimate = nil
 		return
 	}
@@ -158,13 +157,6 @@ func (e Evidence) estimate(out *answers.StoreMove, m Move) {
 	} else if _, fenced := m.reached(v1alpha1.PhaseFencing); !fenced && target.up() && target.lag().Age > 0 {
 		lag := target.lag() // it may include the time since the primary failed, and 0 may mean unknown
 		out.Estimate = &lag
-	}
-}
-
-func lossOf(member string, l *modelpb.StoreLoss) *answers.StoreLoss {
-	return &answers.StoreLoss{
-		Member: member, Transactions: l.GetTransactions(), Bytes: l.GetBytes(), Uncounted: printable(l.GetUncounted()), Saved: printable(l.GetSaved()),
-		First: fromUnixMicro(l.GetFirstUnixUs()), Last: fromUnixMicro(l.GetLastUnixUs()),
 	}
 }
 

@@ -28,7 +28,7 @@ func part(switchover string, n int) *modelpb.StoreMove {
 
 func lossIn(switchover string, n int, token, transactions uint64) *modelpb.StoreMove {
 	m := part(switchover, n)
-	m.Loss = &modelpb.StoreLoss{Token: token, Transactions: transactions, Saved: "/saved"}
+	m.Loss = &modelpb.StoreLoss{Token: token, Transactions: transactions, Saved: "/saved", Compared: true}
 	return m
 }
 
@@ -38,8 +38,9 @@ func pauseIn(switchover string, n int, d time.Duration) *modelpb.StoreMove {
 	return m
 }
 
-// summary describes the moves of a store, the oldest first.
+// summary describes the moves of a store, the oldest first. It names an unknown loss only if the store is asynchronous.
 func summary(e Evidence) string {
+	withUnknown := e.Store.Spec.Replication == v1alpha1.ReplicationAsynchronous
 	var all []string
 	for _, m := range slices.Backward(Moves(e)) {
 		text := m.Switchover
@@ -48,10 +49,13 @@ func summary(e Evidence) string {
 		}
 		if m.Loss != nil {
 			text += fmt.Sprint(" lost ", m.Loss.Transactions)
+			if m.Loss.Uncounted != "" {
+				text += " or more"
+			}
 		}
 		if m.Estimate != nil {
 			text += " estimated " + m.Estimate.Age.String()
-		} else if m.LossUnknown {
+		} else if m.LossUnknown && withUnknown {
 			text += " unknown"
 		}
 		for _, l := range m.OtherLosses {
@@ -73,7 +77,7 @@ func TestWhatEachSwitchoverCost(t *testing.T) {
 		edits []edit
 		want  string
 	}{
-		"a planned move says nothing by itself": {[]edit{history(bc), asynchronous}, "bc"},
+		"a planned move proves nothing by itself": {[]edit{history(bc), asynchronous}, "bc unknown"},
 		"a planned move loses nothing": {[]edit{history(bc), reports("b", lossIn("bc", 20, 11, 0)), reports("c", pauseIn("bc", 20, time.Second))},
 			"bc paused 1s lost 0"},
 		"only the opened member knows the pause": {[]edit{history(bc), reports("a", pauseIn("bc", 20, time.Second))}, "bc"},
@@ -98,13 +102,42 @@ func TestWhatEachSwitchoverCost(t *testing.T) {
 		"no estimate after an abort": {[]edit{history(stopped("x", "a", "b", 5, v1alpha1.PhaseAborted)), asynchronous, wasBehind("b", time.Second)}, "x"},
 		"a new server in time":       {[]edit{history(frozen), asynchronous, behind("b", 9*time.Second)}, "ab estimated 9s"},
 		"a new server too late":      {[]edit{history(ab), asynchronous}, "ab unknown"},
-		"lags of a later time":       {[]edit{history(ab, bc, ca), asynchronous, wasBehind("b", time.Second)}, "ab unknown, bc, ca"},
+		"lags of a later time":       {[]edit{history(ab, bc, ca), asynchronous, wasBehind("b", time.Second)}, "ab unknown, bc unknown, ca unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := summary(evidence(c.edits...)); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestNothingIsLostOnlyOnProof(t *testing.T) {
+	ab, bc := done("ab", v1alpha1.SwitchoverDisaster, "a", "b", 10), done("bc", v1alpha1.SwitchoverPlanned, "b", "c", 20)
+	uncounted, released := lossIn("bc", 20, 0, 0), lossIn("ab", 10, 0, 0)
+	uncounted.Loss.Uncounted, released.Loss.Compared = "the log is gone", false
+	remembered := done("ab", v1alpha1.SwitchoverDisaster, "a", "b", 10)
+	remembered.Status.Measured = []v1alpha1.MeasuredStore{{Store: "db", Lost: &v1alpha1.LostWrites{Transactions: 7}}}
+	for name, c := range map[string]struct {
+		edits []edit
+		want  string
+	}{
+		"a proof":                        {[]edit{history(ab), reports("a", lossIn("ab", 10, 0, 0))}, "ab lost 0"},
+		"a count after a zero":           {[]edit{history(ab, bc), reports("a", lossIn("ab", 10, 0, 0), lossIn("bc", 20, 0, 7))}, "ab lost 7, bc"},
+		"an unknown loss after a zero":   {[]edit{history(ab, bc), reports("a", lossIn("ab", 10, 0, 0), uncounted)}, "ab lost 0 or more, bc"},
+		"the first report was forgotten": {[]edit{history(remembered, bc), reports("a", lossIn("bc", 20, 0, 0))}, "ab lost 7, bc"},
+		"a zero of a released keeper":    {[]edit{history(ab), reports("a", released)}, "ab lost 0 or more"},
+		"a standby was ahead": {[]edit{history(ab), reports("a", lossIn("ab", 10, 3, 0)), reports("c", lossIn("ab", 10, 3, 2))},
+			"ab lost 0 or more removed 2 at c"},
+	} {
+		if got := summary(evidence(c.edits...)); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+	for _, m := range []Move{ab, bc} {
+		if got := Measure(evidence(history(m)), m); !got.LossUnknown || got.Loss != nil || Measured(got).Lost != nil {
+			t.Errorf("%s of a Synchronous store, before its old primary follows: got %+v, want an unknown loss", m.Spec.Mode, got)
+		}
 	}
 }
 

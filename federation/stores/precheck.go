@@ -41,12 +41,11 @@ func Prechecks(s *v1alpha1.Switchover, all []Evidence) (prechecks []answers.Stor
 }
 
 // standingChecks returns the checks of a store while no target is chosen. Any member could be the target, so each red check counts.
-func standingChecks(e Evidence, primary string) []answers.StoreCheck {
-	c := checker{Evidence: e, primary: e.member(primary)}
+func (c checker) standingChecks() []answers.StoreCheck {
 	all := c.ofStore()
-	for _, m := range e.Members {
+	for _, m := range c.Members {
 		all = append(all, c.ofMember(m)...)
-		if m.Center != primary && m.up() {
+		if m.Center != c.primary.Center && m.up() {
 			all = append(all, c.lossLimit(m.Center, m.lag(), "is"))
 		}
 	}
@@ -55,7 +54,7 @@ func standingChecks(e Evidence, primary string) []answers.StoreCheck {
 
 // plannedChecks needs the old primary, the target, and enough other members.
 func plannedChecks(e Evidence, move Move) []answers.StoreCheck {
-	return yellowIf(standingChecks(e, move.Primary), func(c answers.StoreCheck) bool {
+	return yellowIf(checker{Evidence: e, primary: e.member(move.Primary), move: move}.standingChecks(), func(c answers.StoreCheck) bool {
 		return c.Member != "" && c.Member != move.Primary && c.Member != move.ToPrimary && !slices.Contains(ofAnyMember, c.Name)
 	})
 }
@@ -67,7 +66,7 @@ func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
 		m := &e.Members[i]
 		m.survives = m.Center != move.Primary || m.Center == move.ToPrimary
 	}
-	c := checker{Evidence: e, primary: e.member(move.Primary), disaster: true}
+	c := checker{Evidence: e, primary: e.member(move.Primary), disaster: true, move: move}
 	all := c.ofStore()
 	for _, m := range e.Members {
 		all = append(all, c.ofMember(m)...)
@@ -79,7 +78,7 @@ func disasterChecks(e Evidence, move Move) []answers.StoreCheck {
 	if move.Primary == move.ToPrimary {
 		return all
 	}
-	return slices.Concat(all, c.disasterLoss(e.member(move.ToPrimary)), c.proof(move))
+	return slices.Concat(all, c.disasterLoss(e.member(move.ToPrimary)), c.acknowledged(), c.proof(move))
 }
 
 // disasterLoss compares the target's lag with spec.lossLimit. A lag grows while the primary is gone, although no writes are added. So the
@@ -89,7 +88,7 @@ func (c checker) disasterLoss(target Member) []answers.StoreCheck {
 		return nil
 	}
 	before, known := c.primary.StandbyLags[target.Center]
-	found, synchronous := c.lossLimit(target.Center, target.lag(), "is"), c.Store.Spec.Replication == v1alpha1.ReplicationSynchronous
+	found, synchronous := c.lossLimit(target.Center, target.lag(), "is"), c.lossless()
 	switch {
 	case c.primary.state() == answers.MemberOpen:
 	case known:
@@ -123,7 +122,7 @@ func (c checker) proof(move Move) []answers.StoreCheck {
 	}
 	return []answers.StoreCheck{check(move.Primary, checkProof, answers.Yellow,
 		"it doesn't answer and "+why+", so the switchover will wait for its fence",
-		"make sure that it is powered off, and confirm that in spec.oldPrimaries of a new Switchover")}
+		"make sure that it is powered off, and confirm that in spec.oldPrimaries of a new Switchover (`pentad store move --old-primary PoweredOff`)")}
 }
 
 // yellowIf turns the red checks that match into yellow ones.

@@ -16,10 +16,10 @@ func State(e Evidence) answers.Store {
 	s := e.Store
 	state := answers.Store{
 		Name: s.Name, Driver: s.Spec.Driver(), Replication: string(s.Spec.Replication),
-		State: string(s.Status.State), Primary: s.Status.Primary, Token: s.Status.Token, Switchover: s.Status.Switchover,
+		State: string(s.Status.State), Primary: s.Status.Primary, Token: s.Status.Token, Switchover: s.Status.Switchover, Degraded: s.Status.Degraded,
 	}
 	if s.Spec.HasKeepers() {
-		state.Checks = sorted(standingChecks(e, s.Status.Primary))
+		state.Checks = sorted(checker{Evidence: e, primary: e.member(s.Status.Primary)}.standingChecks())
 		state.Light = worst(state.Checks)
 	}
 	for _, m := range e.Members {

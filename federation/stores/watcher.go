@@ -43,6 +43,8 @@ type watched struct {
 	// detached is the arrival of the first record in the present series whose check of the role is red. It is zero if the last one's isn't.
 	detached    time.Time
 	standbyLags map[string]answers.StoreLag
+	// alone says that the store ran without a standby at the last look.
+	alone bool
 }
 
 // Observe reads the new findings in the feeds. Call it whenever a feed of reports has changed.
@@ -91,6 +93,10 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 				memory = &watched{}
 			}
 			kept[key] = memory
+			if s.Status.WithoutStandby && !memory.alone && spec.Center == s.Status.Primary {
+				memory.standbyLags = nil // they are from before the primary acknowledged writes alone
+			}
+			memory.alone = s.Status.WithoutStandby
 			if memory.read(log, s.Name, spec.Center, now) && spec.Center == s.Status.Primary {
 				primary = memory
 			}

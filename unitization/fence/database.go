@@ -121,7 +121,7 @@ type Loss struct {
 	Uncounted string `json:"uncounted,omitempty"`
 	// Saved is the path of a copy of that part of the log, on the member's machine. It may be empty.
 	Saved string `json:"saved,omitempty"`
-	// Compared says that the Loss comes from the driver. The keeper sets it. Keepers of level 4 also reported an empty Loss if the driver had
+	// Compared says that an empty Loss rests on a driver's proof. The keeper sets it. Keepers of level 4 also reported an empty Loss if the driver had
 	// reported nothing, so servers treat an empty Loss without Compared as unknown.
 	Compared bool `json:"compared,omitempty"`
 }

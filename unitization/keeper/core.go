@@ -230,7 +230,7 @@ func (c *core) finish(t *fence.Task, open bool, at fence.Position) error {
 // nothingLost returns what a driver's proof that the primary lacks nothing says about the member's time as the primary. It returns false if
 // there was no such time. The proof covers the data that the member has now, and an operator may have replaced that by a copy.
 func (c *core) nothingLost(proved fence.Loss) (loss fence.Loss, wrote bool) {
-	loss = fence.Loss{Token: c.mark.WroteUnder, Bytes: proved.Bytes, Saved: proved.Saved}
+	loss = fence.Loss{Token: c.mark.WroteUnder, Bytes: proved.Bytes, Saved: proved.Saved, Compared: true}
 	if c.empty || proved.Token > loss.Token {
 		loss.Uncounted = "the old primary's data was replaced before it was compared"
 	}

@@ -147,7 +147,7 @@ func TestAnOldPrimaryThatLostNothingSaysSo(t *testing.T) {
 		s.obeys(standing, unfence1, fence2)
 		s.with(func() { s.own = 0 })
 		s.obeys(promote2)
-		if loss := s.findings().Moves[1].Loss; loss == nil || *loss != (fence.Loss{Token: 6}) {
+		if loss := s.findings().Moves[1].Loss; loss == nil || *loss != (fence.Loss{Token: 6, Compared: true}) {
 			s.t.Errorf("got the loss %+v, want an empty one under token 6", loss)
 		}
 	})

@@ -103,6 +103,7 @@ func (d *draft) open(name string) {
 	d.changeMoves(sw.Plan, true, func(_ Move, r *Range) { r.Frozen, r.Since = false, epoch })
 	for _, move := range sw.Plan.Stores {
 		d.openStore(move.Store, move.Target)
+		d.setAcknowledgements(name, move, epoch)
 	}
 	d.order(name, Open, epoch)
 	d.enter(name, PhaseOpened)

@@ -55,6 +55,10 @@ const (
 	brokenPrimaryTrusted
 	// brokenTakeOverAborted lets a switchover be rolled back that moves restored shards or stores.
 	brokenTakeOverAborted
+	// brokenGuaranteeKept doesn't mark a store as degraded when it opens without a standby (rule 47 of stores).
+	brokenGuaranteeKept
+	// brokenGuaranteedAtOnce ends the degradation with the order to wait for standbys, instead of its report (rule 47 of stores).
+	brokenGuaranteedAtOnce
 )
 
 func (b breakage) has(rule breakage) bool { return planted.Enabled && b&rule != 0 }

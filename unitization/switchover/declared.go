@@ -49,9 +49,12 @@ type Cell struct {
 // StoreBaseline is a declared store.
 type StoreBaseline struct {
 	Primary string
+	// Keepers says that keepers drive the members, so that Pentad decides how many standbys a commit waits for.
+	Keepers bool
 }
 
-// Request contains the fields of a switchover's spec. Exactly one of EvacuateRegion, EvacuateCenter, Moves and ToBaseline is set.
+// Request contains the fields of a switchover's spec. Exactly one of EvacuateRegion, EvacuateCenter, Moves and ToBaseline is set,
+// or none if Stores is.
 type Request struct {
 	Mode           Mode
 	EvacuateRegion string
@@ -62,7 +65,16 @@ type Request struct {
 	// Facts maps stores to what an operator confirmed of their old primary.
 	Facts      map[string]Fact
 	Supersedes string
+	// Stores are the entries of spec.stores.
+	Stores []StoreRequest
+	// WithoutStandby names the synchronous stores that open without waiting for a standby.
+	WithoutStandby []string
+	// HashTerms makes the plan of a Disaster include its Terms. Servers below level 5 don't know them.
+	HashTerms bool
 }
+
+// StoreRequest is one entry of spec.stores.
+type StoreRequest struct{ Store, ToPrimary string }
 
 // MoveRequest is one entry of spec.moves.
 type MoveRequest struct {

@@ -16,7 +16,7 @@ func TestACellThatLeavesClosesNoStore(t *testing.T) {
 	}
 	leave.Mode = Disaster
 	plan, problems = MakePlan(smallWorld(), smallState(t), leave)
-	if len(problems) > 0 || !slices.Equal(plan.Stores, []StoreMove{{"s", "hz-a", "hz-a"}}) {
+	if len(problems) > 0 || !slices.Equal(plan.Stores, []StoreMove{{Store: "s", Primary: "hz-a", Target: "hz-a"}}) {
 		t.Fatalf("planned %+v %v", plan, problems)
 	}
 }

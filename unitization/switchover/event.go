@@ -27,6 +27,13 @@ type (
 		Elects      bool
 		// Maintenance lists the members that are in maintenance, sorted.
 		Maintenance []string
+		// Provable says that the store's primary can prove its guarantee by a Resync. An edit may then degrade the store.
+		Provable bool
+	}
+	// Resync makes the primary of a degraded store wait for its standbys again. It has no effect unless the store needs it and has this token.
+	Resync struct {
+		Store string
+		Token uint64
 	}
 	// RetireStore removes a store that no switchover moves.
 	RetireStore struct{ Store string }
@@ -95,6 +102,7 @@ type (
 func (DeclareMap) event()    {}
 func (RetireMap) event()     {}
 func (DeclareStore) event()  {}
+func (Resync) event()        {}
 func (RetireStore) event()   {}
 func (Declare) event()       {}
 func (Retire) event()        {}

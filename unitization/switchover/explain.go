@@ -79,11 +79,14 @@ func (s State) waitingFencing(sw *Switchover) string {
 			lacks = append(lacks, s.lacksPrimary(sw, move, store))
 		}
 		reports := sw.Reports[move.Store]
-		if need := len(store.Members)/2 + 1; store.Synchronous && len(reports) < need {
+		_, target := reports[move.Target]
+		if need := len(store.Members)/2 + 1; move.WithoutStandby && target && len(reports) < need && !enoughWithoutStandby(sw, store, move) {
+			lacks = append(lacks, "more members, or the end of the permits, which takes seconds")
+		} else if store.Synchronous && !move.WithoutStandby && len(reports) < need {
 			lacks = append(lacks, fmt.Sprintf("%d more of the members %s (%d of %d are closed)", need-len(reports),
 				list(silentMembers(store.Members, reports)), len(reports), len(store.Members)))
 		}
-		if _, ok := reports[move.Target]; !ok && !store.Synchronous {
+		if !target && (!store.Synchronous || move.WithoutStandby) {
 			lacks = append(lacks, "the member "+move.Target)
 		}
 		parts = append(parts, fmt.Sprintf("store %s: %s", move.Store, strings.Join(lacks, ", and ")))

@@ -107,6 +107,9 @@ func (s State) checkStore(name string, store *Store) error {
 	if store.Elects && !store.Synchronous {
 		return errors.New("it elects its leader, but is not synchronous")
 	}
+	if store.Degraded != "" && !store.Synchronous || store.WithoutStandby && (store.Degraded == "" || store.Proof != 0) || store.Proof > store.Token {
+		return errors.New("it is degraded but not synchronous, or it runs without a standby and is not degraded")
+	}
 	if store.Order != nil && store.Order.Token != store.Token {
 		return fmt.Errorf("its order has token %d, and it has %d", store.Order.Token, store.Token)
 	}

@@ -221,7 +221,7 @@ func TestDeclareAndRetire(t *testing.T) {
 	same(t, s, RetireMap{"users"})
 	same(t, s, RetireStore{"s"})
 	bad := plan
-	bad.Stores = []StoreMove{{"s", "sz-a", "hz-a"}}
+	bad.Stores = []StoreMove{{Store: "s", Primary: "sz-a", Target: "hz-a"}}
 	refused(t, s, Declare{"x", "u", evacuateHangzhou, bad}, "status.storePlan[0]", "no such store")
 	refused(t, s, Declare{"x", "u", evacuateHangzhou, bad}, "status.plan[1]", "no such map")
 }

@@ -32,6 +32,8 @@ func (d *draft) do(e Event) []Problem {
 		return d.retireMap(e)
 	case DeclareStore:
 		return d.declareStore(e)
+	case Resync:
+		return d.resync(e)
 	case RetireStore:
 		return d.retireStore(e)
 	case OpenSession:

@@ -15,7 +15,13 @@ type machineTable struct {
 	index  map[string]uint16
 	memo   map[step]uint16
 	views  []view
-	orders []Order
+	orders []task
+}
+
+// task is an order as a server signs it. alone says that the primary waits for no standby.
+type task struct {
+	Order
+	alone bool
 }
 
 // step is an event in a state. The state and the action determine the event.
@@ -40,6 +46,9 @@ type facts struct {
 	// that the primary of its store can be chosen.
 	restored uint8
 	found    bool
+	// guaranteed says that the state promises a majority for each acknowledged write. token is the store's token.
+	guaranteed bool
+	token      uint8
 }
 
 // view is the map as permit holders see it: the two shards.
@@ -52,7 +61,7 @@ type shardView struct {
 
 func newMachineTable(start State, broken breakage) *machineTable {
 	t := &machineTable{broken: broken, index: map[string]uint16{}, memo: map[step]uint16{}, views: make([]view, 1),
-		orders: make([]Order, 1)}
+		orders: make([]task, 1)}
 	t.number(start)
 	return t
 }
@@ -108,8 +117,9 @@ func (t *machineTable) read(s State) facts {
 	f.view = intern(&t.views, v)
 	if store := s.Stores["s"]; store != nil {
 		if store.Order != nil {
-			f.order = intern(&t.orders, *store.Order)
+			f.order = intern(&t.orders, task{*store.Order, store.WithoutStandby})
 		}
+		f.guaranteed, f.token = store.Guaranteed(), uint8(store.Token)
 		switch {
 		case store.Fenced:
 		case store.Restored:
@@ -187,7 +197,7 @@ func exploredEstate(c scenario) (World, State) {
 			{Name: "v", Owns: true, Baseline: []Shards{{1, 1}}, Store: "s"}}
 		baseline = []Range{{From: 0, To: 0, Unit: "u"}, {From: 1, To: 1, Unit: "v"}}
 	}
-	world := World{Centers: map[string]Center{}, Stores: map[string]StoreBaseline{"s": {Primary: "a"}}}
+	world := World{Centers: map[string]Center{}, Stores: map[string]StoreBaseline{"s": {Primary: "a", Keepers: c.keepers}}}
 	var members []string
 	for i, center := range strings.Split(centers, "") {
 		world.Centers[center] = Center{Region: center, Full: true, Open: true}

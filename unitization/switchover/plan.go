@@ -52,11 +52,12 @@ func (p *planner) expand() {
 			asked++
 		}
 	}
-	if asked != 1 {
+	if asked > 1 || asked == 0 && len(p.r.Stores) == 0 {
 		p.refuse("spec", asked, "exactly one of evacuate.region, evacuate.center, moves and returnToBaseline must "+
 			"be set")
 		return
 	}
+	p.moveStores()
 	switch {
 	case p.r.EvacuateRegion != "" || p.r.EvacuateCenter != "":
 		p.evacuate()
@@ -85,6 +86,7 @@ func (p *planner) checkTerms() {
 			p.refuse(path, fact, "must be PoweredOff or BreakGlass")
 		}
 	}
+	p.checkWithoutStandby()
 	d := draft{State: p.s}
 	if old := p.s.Switchovers[p.r.Supersedes]; p.r.Supersedes != "" && (p.r.Mode != Disaster || old == nil ||
 		!old.Phase.Running() || !old.NoReturn) {
@@ -158,7 +160,19 @@ func (p *planner) plan() Plan {
 		moves = append(moves, m)
 	}
 	slices.SortFunc(p.stores, func(a, b StoreMove) int { return cmp.Compare(a.Store, b.Store) })
-	return Plan{Moves: moves, Stores: p.stores}
+	return Plan{Moves: moves, Stores: p.stores, Terms: p.r.terms()}
+}
+
+// terms returns Plan.Terms. With them, the hash of a Planned switchover doesn't approve a Disaster that has the same name and moves.
+func (r Request) terms() string {
+	if !r.HashTerms || r.Mode != Disaster {
+		return ""
+	}
+	terms := fmt.Sprintf("Disaster acceptDataLoss=%t supersedes=%q", r.AcceptDataLoss, r.Supersedes)
+	for store, fact := range sorted(r.Facts) {
+		terms += fmt.Sprintf(" %q=%s", store, fact)
+	}
+	return terms
 }
 
 func joins(a, b Move) bool {
@@ -175,6 +189,12 @@ func (p Plan) Hash() string {
 	}
 	for _, m := range p.Stores {
 		fmt.Fprintf(h, "store %q %q %q\n", m.Store, m.Primary, m.Target)
+		if m.WithoutStandby {
+			fmt.Fprintln(h, "without standby")
+		}
+	}
+	if p.Terms != "" {
+		fmt.Fprintf(h, "terms %s\n", p.Terms)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }

@@ -16,6 +16,23 @@ func (p *planner) setTarget(store, center, field string) {
 	p.targets[store] = target{center, field}
 }
 
+// moveStores sets the targets that spec.stores names. They come first, so that they decide where an evacuation takes a store.
+func (p *planner) moveStores() {
+	for i, r := range p.r.Stores {
+		path, store := fmt.Sprintf("spec.stores[%d]", i), p.s.Stores[r.Store]
+		switch {
+		case store == nil:
+			p.refuse(path+".store", r.Store, "there is no such store")
+		case !slices.Contains(store.Members, r.ToPrimary):
+			p.refuse(path+".toPrimary", r.ToPrimary, "is no member of store %s", r.Store)
+		case p.inside(r.ToPrimary):
+			p.refuse(path+".toPrimary", r.ToPrimary, "is in the place that spec.evacuate leaves")
+		case r.ToPrimary == p.primary(r.Store) || p.checkCenter(path+".toPrimary", r.ToPrimary):
+			p.setTarget(r.Store, r.ToPrimary, path+".toPrimary")
+		}
+	}
+}
+
 // primary returns the center of a store's primary, or the center that the superseded switchover moves it to.
 func (p *planner) primary(name string) string {
 	if old := p.s.Switchovers[p.r.Supersedes]; old != nil {
@@ -43,6 +60,9 @@ func (p *planner) closeStores() {
 	for name := range p.targets {
 		names[name] = true
 	}
+	for _, name := range p.r.WithoutStandby {
+		names[name] = true
+	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if store := p.s.Stores[name]; store != nil && p.closes(name, store) {
 			p.close(name, store)
@@ -51,7 +71,7 @@ func (p *planner) closeStores() {
 }
 
 func (p *planner) closes(name string, store *Store) bool {
-	if aimed, ok := p.targets[name]; ok && aimed.center != store.Primary || !store.Accepting {
+	if aimed, ok := p.targets[name]; ok && aimed.center != store.Primary || !store.Accepting || slices.Contains(p.r.WithoutStandby, name) {
 		return true
 	}
 	return p.r.Mode == Disaster && slices.ContainsFunc(p.moves, func(m Move) bool {
@@ -64,7 +84,9 @@ func (p *planner) close(name string, store *Store) {
 	if !ok {
 		aimed = target{center: store.Primary}
 	}
-	p.stores = append(p.stores, StoreMove{Store: name, Primary: store.Primary, Target: aimed.center})
+	move := StoreMove{Store: name, Primary: store.Primary, Target: aimed.center, WithoutStandby: slices.Contains(p.r.WithoutStandby, name)}
+	p.stores = append(p.stores, move)
+	p.checkLoss(store, move)
 	for unitization := range sorted(p.s.Maps) {
 		p.keep(unitization, func(r Range) bool {
 			unit, _ := p.unit(unitization, r.Unit)
@@ -78,13 +100,16 @@ func (p *planner) close(name string, store *Store) {
 	}
 }
 
+// NothingToMove is the Detail of the Problem of an empty plan.
+const NothingToMove = "there is nothing to move"
+
 // checkPlan refuses a plan that is empty, or conflicts with another one.
 func (p *planner) checkPlan(plan Plan) {
 	if len(p.problems) > 0 {
 		return
 	}
 	if len(plan.Moves) == 0 && len(plan.Stores) == 0 {
-		p.refuse("spec", p.requested(), "there is nothing to move")
+		p.refuse("spec", p.requested(), NothingToMove)
 		return
 	}
 	for store, fact := range sorted(p.r.Facts) {
@@ -101,6 +126,8 @@ func (p *planner) requested() string {
 		return "returnToBaseline"
 	case len(p.r.Moves) > 0:
 		return "moves"
+	case len(p.r.Stores) > 0:
+		return "stores"
 	}
 	return p.r.EvacuateRegion + p.r.EvacuateCenter
 }

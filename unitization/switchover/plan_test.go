@@ -114,7 +114,7 @@ func TestEvacuationExpands(t *testing.T) {
 			{"users", 0, 4, "u1", "u1", []string{"u1.hz-a", "u1.hz-b"}, []string{"u1.sh-a", "u1.sh-b"}, "s"},
 			{"users", 5, 9, "u2", "u2", []string{"u2.hz-a", "u2.hz-b"}, []string{"u2.sh-a"}, "s"},
 		},
-		Stores: []StoreMove{{"s", "hz-a", "sh-a"}},
+		Stores: []StoreMove{{Store: "s", Primary: "hz-a", Target: "sh-a"}},
 	}
 	if len(problems) > 0 || plan.Hash() != want.Hash() {
 		t.Fatalf("%+v %v, want %+v", plan, problems, want)
@@ -122,7 +122,7 @@ func TestEvacuationExpands(t *testing.T) {
 	// The center of the primary is evacuated. The unit stays in the region, where the store has no other member.
 	plan, problems = MakePlan(smallWorld(), smallState(t), Request{Mode: Planned, EvacuateCenter: "hz-a"})
 	if len(problems) > 0 || len(plan.Moves) != 3 || !slices.Equal(plan.Moves[1].ToCells, []string{"u1.hz-b"}) ||
-		!slices.Equal(plan.Stores, []StoreMove{{"s", "hz-a", "sh-a"}}) {
+		!slices.Equal(plan.Stores, []StoreMove{{Store: "s", Primary: "hz-a", Target: "sh-a"}}) {
 		t.Fatalf("%+v %v", plan, problems)
 	}
 }
@@ -143,7 +143,7 @@ func TestAllShardsOfAStoreMoveTogether(t *testing.T) {
 
 func TestMovesWithoutAPrimaryTakeItAlongWhenTheyLeaveIt(t *testing.T) {
 	plan, _ := MakePlan(smallWorld(), smallState(t), moves(users("u1", "sh-a"), users("u2", "sh-a")))
-	if !slices.Equal(plan.Stores, []StoreMove{{"s", "hz-a", "sh-a"}}) {
+	if !slices.Equal(plan.Stores, []StoreMove{{Store: "s", Primary: "hz-a", Target: "sh-a"}}) {
 		t.Fatalf("%+v", plan)
 	}
 	plan, _ = MakePlan(smallWorld(), smallState(t), moves(users("u1", "hz-a")))

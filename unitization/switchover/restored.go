@@ -89,7 +89,7 @@ func (d *draft) reincarnate(e Reincarnate) []Problem {
 // closeRestored closes a store until it is reconciled.
 func (d *draft) closeRestored(name string) {
 	store := d.editStore(name)
-	store.Accepting, store.Fenced, store.Restored, store.Order = false, false, true, nil
+	store.Accepting, store.Fenced, store.Restored, store.Order, store.Proof = false, false, true, nil, 0
 	d.editRestored().Recoveries = put(d.Restored.Recoveries, name, &Recovery{Phase: PhaseFrozen})
 	if d.Restored.Waited {
 		d.fenceRestored(name)

@@ -17,7 +17,26 @@ func keeperScenarios() []scenario {
 		return r
 	}
 	after := func(phase Phase) map[int]Phase { return map[int]Phase{1: phase} }
+	// alone is a Disaster that goes on without a standby, and accepts no loss.
+	alone := func(center string) Request {
+		return Request{Mode: Disaster, Stores: []StoreRequest{{"s", center}}, WithoutStandby: []string{"s"}}
+	}
+	accepting := func(r Request) Request {
+		r.AcceptDataLoss = true
+		return r
+	}
+	syncPair := pair
+	syncPair.synchronous, syncPair.holdsPermit, syncPair.resyncs = true, true, true
 	return []scenario{
+		with(syncPair, "a pair, the old side cut off for good", func(c *scenario) {
+			c.resyncs, c.cuts, c.forGood, c.liveness = false, 1, true, true
+			c.aborts, c.abortsWhenCut, c.waits = 1, true, after(PhaseAborted)
+		}, alone("b"), alone("b")),
+		with(syncPair, "a pair, and a second disaster that accepts no loss", func(c *scenario) { c.waits = after(PhaseDone) }, alone("b"), alone("a")),
+		with(syncPair, "a pair, and a second disaster that supersedes", func(c *scenario) { c.waits = after(PhaseCommitted) },
+			alone("b"), superseding("x", accepting(alone("a")))),
+		with(syncPair, "a pair without its standby", func(c *scenario) { c.slows, c.hangs, c.crashes = 1, 1, 1 }, alone("a")),
+		with(trio, "three members, and one goes on", func(c *scenario) { c.holdsPermit, c.resyncs = true, true }, accepting(alone("b"))),
 		with(trio, "keepers, without faults", func(c *scenario) { c.liveness = true }, moved),
 		with(trio, "keepers, the old side cut off for good", func(c *scenario) {
 			c.holdsPermit, c.cuts, c.forGood, c.liveness = true, 1, true, true
@@ -51,7 +70,12 @@ func keeperPlants() []plant {
 	e := scenarioNamed
 	again, long, two := e("keepers, aborted, and made again"), e("keepers, a disaster with a long step"), e("keepers, two disasters")
 	off, glass, late := e("keepers, the old primary was powered off"), e("keepers, the glass is broken"), e("a store elects, late calls")
+	const unprotected = "no majority has an acknowledged write"
+	second := e("a pair, and a second disaster that accepts no loss")
 	return []plant{
+		{"stores 47", "a store opens without a standby, and is not degraded", second, brokenGuaranteeKept, 0, unprotected},
+		{"stores 47", "the order to wait for standbys ends the degradation", second, brokenGuaranteedAtOnce, 0, unprotected},
+		{"stores 47", "a primary reports its token before a majority has it", second, 0, brokenOpenReportedAlone, unprotected},
 		{"stores 24", "the lock is released when the token is stored", again, 0, brokenLockReleased, afterFence},
 		{"stores 24", "a cancelled promotion outlives the fence", again, 0, brokenPromotionOutlives, afterFence},
 		{"stores 21", "a closed member reports the fence before its step has ended", long, 0, brokenReportBeforeEnd, lost},

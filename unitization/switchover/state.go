@@ -86,6 +86,12 @@ type Store struct {
 	// Restored says that any member may be the primary, because the state was restored from a backup and the store has not been
 	// opened since.
 	Restored bool `json:",omitempty"`
+	// Degraded says why a synchronous store may have acknowledged writes that no majority has. It is empty while the guarantee holds.
+	Degraded string `json:",omitempty"`
+	// WithoutStandby says that the primary of a degraded store is ordered to wait for no standby.
+	WithoutStandby bool `json:",omitempty"`
+	// Proof is the token of an order to open whose report ends the degradation, or 0.
+	Proof uint64 `json:",omitempty"`
 }
 
 // Action is what an Order tells members to do.
@@ -221,6 +227,8 @@ type Plan struct {
 	Moves []Move
 	// Stores lists every store that the switchover closes, sorted by name.
 	Stores []StoreMove
+	// Terms describes what the operator of a Disaster has accepted and confirmed. It is empty in other modes, and in plans made below level 5.
+	Terms string `json:",omitempty"`
 }
 
 // Move is a range with its old and its new owner.
@@ -236,6 +244,8 @@ type Move struct {
 type StoreMove struct {
 	Store           string
 	Primary, Target string
+	// WithoutStandby says that the target opens without waiting for a standby.
+	WithoutStandby bool `json:",omitempty"`
 }
 
 // Problem is a reason for a refusal: the wrong field of the object, its value, and the rule.

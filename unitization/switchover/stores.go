@@ -26,7 +26,7 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 		return nil
 	}
 	same := slices.Equal(members, have.Members) && e.Synchronous == have.Synchronous &&
-		e.HoldsPermit == have.HoldsPermit && e.Elects == have.Elects && slices.Equal(e.Maintenance, have.Maintenance)
+		e.HoldsPermit == have.HoldsPermit && e.Elects == have.Elects && slices.Equal(e.Maintenance, have.Maintenance) && (e.Provable || have.Degraded == "")
 	switch {
 	case same:
 		return nil
@@ -40,6 +40,7 @@ func (d *draft) declareStore(e DeclareStore) []Problem {
 		return problem("spec.members", members, "%s is the primary: move it by a switchover first", have.Primary)
 	}
 	store := d.editStore(e.Store)
+	store.redeclare(e, members)
 	store.Members, store.Synchronous, store.HoldsPermit, store.Elects = members, e.Synchronous, e.HoldsPermit, e.Elects
 	store.Maintenance = e.Maintenance
 	return nil
@@ -69,6 +70,10 @@ func (d *draft) storeReported(e StoreReported) []Problem {
 	store := d.Stores[e.Store]
 	if store == nil || store.Order == nil || !slices.Contains(store.Members, e.Member) {
 		return nil
+	}
+	if store.Proves(e.Member, e.UID, e.Report) {
+		store = d.editStore(e.Store)
+		store.Degraded, store.Proof = "", 0
 	}
 	order := store.Order
 	if d.Restored != nil && order.UID == d.Restored.UID() {
@@ -125,7 +130,7 @@ func (d *draft) fenced(sw *Switchover, move StoreMove) bool {
 		return false
 	}
 	if store.Synchronous {
-		return 2*len(reports) > len(store.Members) || d.broken.has(brokenFenceWithoutMajority)
+		return 2*len(reports) > len(store.Members) || enoughWithoutStandby(sw, store, move) || d.broken.has(brokenFenceWithoutMajority)
 	}
 	_, target := reports[move.Target]
 	return target

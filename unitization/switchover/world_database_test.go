@@ -45,11 +45,17 @@ func (x *explorer) shut(w *world, m int) {
 	}
 }
 
-// openDatabase lets a database take writes. In a lossy scenario, the operator has accepted the loss of the writes that it lacks now.
+// openDatabase lets a database take writes. In a lossy scenario, or with acceptDataLoss for a degraded store, the operator has accepted the
+// loss of the writes that it lacks now.
 func (x *explorer) openDatabase(w *world, m int) {
 	w.members[m].open, w.keepers[m].promoting, w.keepers[m].source = true, false, 0
+	lossy := x.c.lossy
+	for i, r := range x.c.requests {
+		phase := x.machine.facts[w.machine].phases[i]
+		lossy = lossy || x.c.resyncs && r.AcceptDataLoss && phase >= PhaseCommitted && phase != PhaseAborted
+	}
 	for i, wr := range w.writes {
-		if x.c.lossy && wr.state == accepted && w.members[m].log>>i&1 == 0 {
+		if lossy && wr.state == accepted && w.members[m].log>>i&1 == 0 {
 			w.writes[i] = write{state: over}
 		}
 	}
@@ -126,7 +132,7 @@ func (x *explorer) serve(w world, m int, emit func(action, world)) {
 		case wr.state == unborn && (i == 0 || w.writes[0].state != unborn):
 			n.members[m].log |= 1 << i
 			n.writes[i] = write{state: pending, at: uint8(m)}
-			if !x.c.synchronous {
+			if !x.c.synchronous || x.machine.orders[k.done].alone {
 				n.writes[i] = write{state: accepted}
 			}
 			emit(action{"a member takes the write", m, i}, n)
@@ -147,4 +153,29 @@ func (x *explorer) mayAcknowledge(w *world, primary, i int) bool {
 		}
 	}
 	return 2*have > x.c.members
+}
+
+// majorityHas reports whether the data of a majority of the members has a token.
+func (x *explorer) majorityHas(w *world, token uint8) bool {
+	have := 0
+	for _, member := range w.members[:x.c.members] {
+		if member.tail == token {
+			have++
+		}
+	}
+	return 2*have > x.c.members
+}
+
+// onMajority returns the set of writes that a majority of the members has.
+func (x *explorer) onMajority(w *world) (writes uint8) {
+	for i := range w.writes {
+		have := 0
+		for _, member := range w.members[:x.c.members] {
+			have += int(member.log >> i & 1)
+		}
+		if 2*have > x.c.members {
+			writes |= 1 << i
+		}
+	}
+	return writes
 }

@@ -23,7 +23,7 @@ type keeper struct {
 
 // adopt starts all keepers under the standing order, which is Open for the primary with the token 0.
 func (x *explorer) adopt(w *world) {
-	x.standing = intern(&x.machine.orders, Order{Action: Open, Member: x.c.primary})
+	x.standing = intern(&x.machine.orders, task{Order: Order{Action: Open, Member: x.c.primary}})
 	primary := indexOf(x.c.primary)
 	for m := range x.c.members {
 		w.keepers[m] = keeper{done: x.standing, claimed: m == primary}
@@ -143,6 +143,9 @@ func (x *explorer) reportStep(w world, m int, emit func(action, world)) {
 		if !x.c.elects && member.tail != x.tokenOf(order) {
 			return
 		}
+		if x.c.resyncs && !x.machine.orders[order].alone && !x.majorityHas(&w, member.tail) && !x.c.broken.has(brokenOpenReportedAlone) {
+			return
+		}
 	}
 	x.deliver(w, m, r, emit)
 }
@@ -201,6 +204,8 @@ func (x *explorer) keeperInvariants(w *world, acked uint8) string {
 		return "two primaries accept writes"
 	case open&^x.machine.facts[w.machine].allowed != 0:
 		return "a member accepts writes after the evidence of its fence"
+	case x.c.resyncs && x.machine.facts[w.machine].guaranteed && acked&^x.onMajority(w) != 0:
+		return "the store is not degraded, but no majority has an acknowledged write"
 	case acked&^held != 0:
 		return "an acknowledged write is discarded, although no primary has opened without it"
 	}

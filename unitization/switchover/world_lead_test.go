@@ -40,6 +40,9 @@ func (x *explorer) lead(w world, emit func(action, world)) {
 			x.propose(n, i, "abort", emit, func() Event { return Abort{Name: name, UID: uid} })
 		}
 	}
+	if x.c.resyncs {
+		x.propose(w, 0, "resync", emit, func() Event { return Resync{"s", uint64(f.token)} })
+	}
 	x.leadSessions(w, emit)
 }
 

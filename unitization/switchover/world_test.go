@@ -18,6 +18,8 @@ type scenario struct {
 	waits    map[int]Phase
 	// lossy says that acknowledged writes may be lost: in a Disaster with an asynchronous store.
 	lossy bool
+	// resyncs lets the leader order a degraded store to wait for its standbys, at any time and whatever their state.
+	resyncs bool
 	// ticks is T.
 	ticks uint8
 	// relays says that guards get permits through a relay. Otherwise they hold sessions themselves. chains is the number of
@@ -94,6 +96,7 @@ const (
 	brokenFenceWithoutQuorum
 	brokenKeyNotCompared
 	brokenLateGrant
+	brokenOpenReportedAlone
 )
 
 func (b worldBreakage) has(rule worldBreakage) bool { return b&rule != 0 }

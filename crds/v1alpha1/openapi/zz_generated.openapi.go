@@ -188,6 +188,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.StoreMember{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref),
 		v1alpha1.StoreSpec{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref),
 		v1alpha1.StoreStatus{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref),
+		v1alpha1.StoreTarget{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreTarget(ref),
 		v1alpha1.Subset{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Subset(ref),
 		v1alpha1.Switchover{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Switchover(ref),
 		v1alpha1.SwitchoverAbort{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_SwitchoverAbort(ref),
@@ -5591,7 +5592,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref common.ReferenceCallba
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "LostWrites are transactions that only the old primary had. In a Synchronous store, none of them was acknowledged.",
+				Description: "LostWrites are transactions that only the old primary had. In a Synchronous store that was not degraded, none of them was acknowledged.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"transactions": {
@@ -5611,7 +5612,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref common.ReferenceCallba
 					},
 					"uncounted": {
 						SchemaProps: spec.SchemaProps{
-							Description: "uncounted says why they could not be counted. It is empty if the numbers are exact.",
+							Description: "uncounted says why the loss is unknown. The numbers are then only a lower bound, and 0 doesn't mean that nothing was lost.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -5646,7 +5647,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref common.ReferenceCal
 					},
 					"lost": {
 						SchemaProps: spec.SchemaProps{
-							Description: "lost is what the old primary had committed, and the new one doesn't have (RPO). After a Disaster, it is empty until the old primary is back.",
+							Description: "lost is what the old primary had committed, and the new one doesn't have (RPO). While it is empty, the loss is unknown.",
 							Ref:         ref(v1alpha1.LostWrites{}.OpenAPIModelName()),
 						},
 					},
@@ -8496,6 +8497,20 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 							Format:      "",
 						},
 					},
+					"degraded": {
+						SchemaProps: spec.SchemaProps{
+							Description: "degraded says why a Synchronous store may have acknowledged writes that only its primary has. It is empty again when the primary waits for its standbys, and has proved that they have all earlier writes.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"withoutStandby": {
+						SchemaProps: spec.SchemaProps{
+							Description: "withoutStandby says that the primary of a degraded store waits for no standby.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -8522,6 +8537,36 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_StoreTarget(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "StoreTarget says where the primary of a store moves.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"store": {
+						SchemaProps: spec.SchemaProps{
+							Description: "store is the name of the Store.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"toPrimary": {
+						SchemaProps: spec.SchemaProps{
+							Description: "toPrimary is the center of the store's primary afterwards.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"store", "toPrimary"},
+			},
+		},
 	}
 }
 
@@ -8762,7 +8807,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref common.ReferenceCa
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SwitchoverSpec says what moves. Exactly one of evacuate, moves and returnToBaseline must be set.",
+				Description: "SwitchoverSpec says what moves. Exactly one of evacuate, moves and returnToBaseline must be set, or none if stores is.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"mode": {
@@ -8812,6 +8857,27 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref common.ReferenceCa
 							Format:      "",
 						},
 					},
+					"stores": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"store",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "stores moves the primaries of stores, which need no Unitization. The shards of units that use such a store are frozen meanwhile, and keep their cells unless another field moves them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.StoreTarget{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"deadline": {
 						SchemaProps: spec.SchemaProps{
 							Description: "deadline is a time, such as 2026-01-31T12:00:00Z. If the switchover is not committed by then, it rolls back by itself. After the deadline it can't be approved. Empty: an hour after the creation.",
@@ -8839,9 +8905,28 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref common.ReferenceCa
 							},
 						},
 					},
+					"withoutStandby": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "withoutStandby names Synchronous stores that have too few members left to acknowledge a commit. Their primaries, new or old, open without waiting for a standby. Such a store is degraded until its standbys have caught up. Only for mode Disaster.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"acceptDataLoss": {
 						SchemaProps: spec.SchemaProps{
-							Description: "acceptDataLoss allows a Disaster with stores that replicate asynchronously.",
+							Description: "acceptDataLoss allows a Disaster that may lose acknowledged writes: of a store that is Asynchronous or degraded, or that has more than two members and is in withoutStandby.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8858,7 +8943,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref common.ReferenceCa
 			},
 		},
 		Dependencies: []string{
-			metav1.Time{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Move{}.OpenAPIModelName(), v1alpha1.OldPrimary{}.OpenAPIModelName()},
+			metav1.Time{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Move{}.OpenAPIModelName(), v1alpha1.OldPrimary{}.OpenAPIModelName(), v1alpha1.StoreTarget{}.OpenAPIModelName()},
 	}
 }
 

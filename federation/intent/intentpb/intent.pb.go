@@ -224,6 +224,7 @@ type Command struct {
 	//	*Command_SetMeasured
 	//	*Command_UpdateStatus
 	//	*Command_Act
+	//	*Command_Resync
 	Operation isCommand_Operation `protobuf_oneof:"operation"`
 	// actor is the user whose request caused the command. The servers' own commands have none. From level 5 on.
 	Actor         *Actor `protobuf:"bytes,33,opt,name=actor,proto3" json:"actor,omitempty"`
@@ -570,6 +571,15 @@ func (x *Command) GetAct() *Act {
 	return nil
 }
 
+func (x *Command) GetResync() *Resync {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_Resync); ok {
+			return x.Resync
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetActor() *Actor {
 	if x != nil {
 		return x.Actor
@@ -713,6 +723,10 @@ type Command_Act struct {
 	Act *Act `protobuf:"bytes,35,opt,name=act,proto3,oneof"`
 }
 
+type Command_Resync struct {
+	Resync *Resync `protobuf:"bytes,40,opt,name=resync,proto3,oneof"`
+}
+
 func (*Command_Create) isCommand_Operation() {}
 
 func (*Command_Update) isCommand_Operation() {}
@@ -776,6 +790,8 @@ func (*Command_SetMeasured) isCommand_Operation() {}
 func (*Command_UpdateStatus) isCommand_Operation() {}
 
 func (*Command_Act) isCommand_Operation() {}
+
+func (*Command_Resync) isCommand_Operation() {}
 
 // Actor is an authenticated user.
 type Actor struct {
@@ -3592,6 +3608,60 @@ func (x *ReportedCondition) GetMessage() string {
 	return ""
 }
 
+// Resync makes the primary of a degraded store wait for its standbys again. The leader proposes it when they follow.
+type Resync struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Store string                 `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	// token is the store's token when the leader decided. With another one, the command has no effect.
+	Token         uint64 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resync) Reset() {
+	*x = Resync{}
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resync) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resync) ProtoMessage() {}
+
+func (x *Resync) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resync.ProtoReflect.Descriptor instead.
+func (*Resync) Descriptor() ([]byte, []int) {
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *Resync) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *Resync) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
 // SetMeasured writes what switchovers cost their stores into status.measured. The leader proposes it.
 type SetMeasured struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3602,7 +3672,7 @@ type SetMeasured struct {
 
 func (x *SetMeasured) Reset() {
 	*x = SetMeasured{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3614,7 +3684,7 @@ func (x *SetMeasured) String() string {
 func (*SetMeasured) ProtoMessage() {}
 
 func (x *SetMeasured) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[43]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3627,7 +3697,7 @@ func (x *SetMeasured) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMeasured.ProtoReflect.Descriptor instead.
 func (*SetMeasured) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{43}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetMeasured) GetMeasurements() []*Measurement {
@@ -3654,7 +3724,7 @@ type Measurement struct {
 
 func (x *Measurement) Reset() {
 	*x = Measurement{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3666,7 +3736,7 @@ func (x *Measurement) String() string {
 func (*Measurement) ProtoMessage() {}
 
 func (x *Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[44]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3679,7 +3749,7 @@ func (x *Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurement.ProtoReflect.Descriptor instead.
 func (*Measurement) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{44}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Measurement) GetSwitchover() string {
@@ -3737,7 +3807,7 @@ type MeasuredLoss struct {
 
 func (x *MeasuredLoss) Reset() {
 	*x = MeasuredLoss{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3749,7 +3819,7 @@ func (x *MeasuredLoss) String() string {
 func (*MeasuredLoss) ProtoMessage() {}
 
 func (x *MeasuredLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[45]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3762,7 +3832,7 @@ func (x *MeasuredLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredLoss.ProtoReflect.Descriptor instead.
 func (*MeasuredLoss) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{45}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MeasuredLoss) GetTransactions() int64 {
@@ -3797,7 +3867,7 @@ type EstimatedLoss struct {
 
 func (x *EstimatedLoss) Reset() {
 	*x = EstimatedLoss{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3809,7 +3879,7 @@ func (x *EstimatedLoss) String() string {
 func (*EstimatedLoss) ProtoMessage() {}
 
 func (x *EstimatedLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[46]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3822,7 +3892,7 @@ func (x *EstimatedLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EstimatedLoss.ProtoReflect.Descriptor instead.
 func (*EstimatedLoss) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{46}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *EstimatedLoss) GetLagMs() int64 {
@@ -3852,7 +3922,7 @@ type Reconcile struct {
 
 func (x *Reconcile) Reset() {
 	*x = Reconcile{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +3934,7 @@ func (x *Reconcile) String() string {
 func (*Reconcile) ProtoMessage() {}
 
 func (x *Reconcile) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[47]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +3947,7 @@ func (x *Reconcile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconcile.ProtoReflect.Descriptor instead.
 func (*Reconcile) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{47}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Reconcile) GetTerm() uint64 {
@@ -3912,7 +3982,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3924,7 +3994,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[48]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3937,7 +4007,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{48}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Result) GetOk() bool {
@@ -3984,7 +4054,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +4066,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[49]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +4079,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{49}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Object) GetKind() string {
@@ -4062,7 +4132,7 @@ type FieldError struct {
 
 func (x *FieldError) Reset() {
 	*x = FieldError{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4074,7 +4144,7 @@ func (x *FieldError) String() string {
 func (*FieldError) ProtoMessage() {}
 
 func (x *FieldError) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[50]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4087,7 +4157,7 @@ func (x *FieldError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldError.ProtoReflect.Descriptor instead.
 func (*FieldError) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{50}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FieldError) GetType() string {
@@ -4141,7 +4211,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4153,7 +4223,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[51]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4166,7 +4236,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{51}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Frame) GetPart() isFrame_Part {
@@ -4342,7 +4412,7 @@ type Header struct {
 
 func (x *Header) Reset() {
 	*x = Header{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4424,7 @@ func (x *Header) String() string {
 func (*Header) ProtoMessage() {}
 
 func (x *Header) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[52]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4437,7 @@ func (x *Header) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Header.ProtoReflect.Descriptor instead.
 func (*Header) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{52}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Header) GetIncarnation() uint64 {
@@ -4459,7 +4529,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4471,7 +4541,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[53]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4484,7 +4554,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{53}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Answer) GetId() []byte {
@@ -4511,7 +4581,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4523,7 +4593,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[54]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4536,7 +4606,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{54}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ProposeRequest) GetCommand() []byte {
@@ -4558,7 +4628,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4640,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[55]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4653,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{55}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ProposeResponse) GetResult() []byte {
@@ -4608,7 +4678,7 @@ type ReadRevisionRequest struct {
 
 func (x *ReadRevisionRequest) Reset() {
 	*x = ReadRevisionRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4620,7 +4690,7 @@ func (x *ReadRevisionRequest) String() string {
 func (*ReadRevisionRequest) ProtoMessage() {}
 
 func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[56]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4633,7 +4703,7 @@ func (x *ReadRevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionRequest.ProtoReflect.Descriptor instead.
 func (*ReadRevisionRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{56}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
 }
 
 type ReadRevisionResponse struct {
@@ -4645,7 +4715,7 @@ type ReadRevisionResponse struct {
 
 func (x *ReadRevisionResponse) Reset() {
 	*x = ReadRevisionResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +4727,7 @@ func (x *ReadRevisionResponse) String() string {
 func (*ReadRevisionResponse) ProtoMessage() {}
 
 func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[57]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +4740,7 @@ func (x *ReadRevisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRevisionResponse.ProtoReflect.Descriptor instead.
 func (*ReadRevisionResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{57}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ReadRevisionResponse) GetRevision() uint64 {
@@ -4688,7 +4758,7 @@ type ProgressRequest struct {
 
 func (x *ProgressRequest) Reset() {
 	*x = ProgressRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4770,7 @@ func (x *ProgressRequest) String() string {
 func (*ProgressRequest) ProtoMessage() {}
 
 func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[58]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4783,7 @@ func (x *ProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressRequest.ProtoReflect.Descriptor instead.
 func (*ProgressRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{58}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
 }
 
 type ProgressResponse struct {
@@ -4725,7 +4795,7 @@ type ProgressResponse struct {
 
 func (x *ProgressResponse) Reset() {
 	*x = ProgressResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4737,7 +4807,7 @@ func (x *ProgressResponse) String() string {
 func (*ProgressResponse) ProtoMessage() {}
 
 func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[59]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4750,7 +4820,7 @@ func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgressResponse.ProtoReflect.Descriptor instead.
 func (*ProgressResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{59}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ProgressResponse) GetSessions() []*SessionProgress {
@@ -4774,7 +4844,7 @@ type SessionProgress struct {
 
 func (x *SessionProgress) Reset() {
 	*x = SessionProgress{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4786,7 +4856,7 @@ func (x *SessionProgress) String() string {
 func (*SessionProgress) ProtoMessage() {}
 
 func (x *SessionProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[60]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4799,7 +4869,7 @@ func (x *SessionProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionProgress.ProtoReflect.Descriptor instead.
 func (*SessionProgress) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{60}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SessionProgress) GetSession() string {
@@ -4831,7 +4901,7 @@ type HearingRequest struct {
 
 func (x *HearingRequest) Reset() {
 	*x = HearingRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4843,7 +4913,7 @@ func (x *HearingRequest) String() string {
 func (*HearingRequest) ProtoMessage() {}
 
 func (x *HearingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[61]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4856,7 +4926,7 @@ func (x *HearingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingRequest.ProtoReflect.Descriptor instead.
 func (*HearingRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{61}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
 }
 
 // HearingResponse contains only durations on this server's monotonic clock, never times.
@@ -4880,7 +4950,7 @@ type HearingResponse struct {
 
 func (x *HearingResponse) Reset() {
 	*x = HearingResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4892,7 +4962,7 @@ func (x *HearingResponse) String() string {
 func (*HearingResponse) ProtoMessage() {}
 
 func (x *HearingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[62]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4905,7 +4975,7 @@ func (x *HearingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HearingResponse.ProtoReflect.Descriptor instead.
 func (*HearingResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{62}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *HearingResponse) GetUpMs() int64 {
@@ -4954,7 +5024,7 @@ type Checksum struct {
 
 func (x *Checksum) Reset() {
 	*x = Checksum{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4966,7 +5036,7 @@ func (x *Checksum) String() string {
 func (*Checksum) ProtoMessage() {}
 
 func (x *Checksum) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[63]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4979,7 +5049,7 @@ func (x *Checksum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checksum.ProtoReflect.Descriptor instead.
 func (*Checksum) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{63}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Checksum) GetRevision() uint64 {
@@ -5014,7 +5084,7 @@ type ConnectedMember struct {
 
 func (x *ConnectedMember) Reset() {
 	*x = ConnectedMember{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5026,7 +5096,7 @@ func (x *ConnectedMember) String() string {
 func (*ConnectedMember) ProtoMessage() {}
 
 func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[64]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5039,7 +5109,7 @@ func (x *ConnectedMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectedMember.ProtoReflect.Descriptor instead.
 func (*ConnectedMember) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{64}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ConnectedMember) GetRole() string {
@@ -5097,7 +5167,7 @@ type ClusterHearing struct {
 
 func (x *ClusterHearing) Reset() {
 	*x = ClusterHearing{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5179,7 @@ func (x *ClusterHearing) String() string {
 func (*ClusterHearing) ProtoMessage() {}
 
 func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[65]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5192,7 @@ func (x *ClusterHearing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterHearing.ProtoReflect.Descriptor instead.
 func (*ClusterHearing) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{65}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ClusterHearing) GetCluster() string {
@@ -5156,7 +5226,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5168,7 +5238,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[66]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5181,7 +5251,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{66}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TransferLeadershipRequest) GetTo() string {
@@ -5199,7 +5269,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5211,7 +5281,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[67]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5224,7 +5294,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{67}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
 }
 
 type EnrolRequest struct {
@@ -5239,7 +5309,7 @@ type EnrolRequest struct {
 
 func (x *EnrolRequest) Reset() {
 	*x = EnrolRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5251,7 +5321,7 @@ func (x *EnrolRequest) String() string {
 func (*EnrolRequest) ProtoMessage() {}
 
 func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[68]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5264,7 +5334,7 @@ func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolRequest.ProtoReflect.Descriptor instead.
 func (*EnrolRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{68}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *EnrolRequest) GetServer() *Server {
@@ -5292,7 +5362,7 @@ type Expected struct {
 
 func (x *Expected) Reset() {
 	*x = Expected{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5304,7 +5374,7 @@ func (x *Expected) String() string {
 func (*Expected) ProtoMessage() {}
 
 func (x *Expected) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[69]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5317,7 +5387,7 @@ func (x *Expected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expected.ProtoReflect.Descriptor instead.
 func (*Expected) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{69}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Expected) GetName() string {
@@ -5354,7 +5424,7 @@ type EnrolResponse struct {
 
 func (x *EnrolResponse) Reset() {
 	*x = EnrolResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5366,7 +5436,7 @@ func (x *EnrolResponse) String() string {
 func (*EnrolResponse) ProtoMessage() {}
 
 func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[70]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5379,7 +5449,7 @@ func (x *EnrolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolResponse.ProtoReflect.Descriptor instead.
 func (*EnrolResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{70}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *EnrolResponse) GetServer() *Server {
@@ -5435,7 +5505,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5447,7 +5517,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[71]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5460,7 +5530,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{71}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *JoinRequest) GetServer() *Server {
@@ -5487,7 +5557,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5499,7 +5569,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[72]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5512,7 +5582,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{72}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *JoinResponse) GetCluster() string {
@@ -5538,7 +5608,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5550,7 +5620,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[73]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5563,7 +5633,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{73}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AnnounceRequest) GetServer() *Server {
@@ -5583,7 +5653,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5595,7 +5665,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[74]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5608,7 +5678,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{74}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AnnounceResponse) GetStanding() Standing {
@@ -5630,7 +5700,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5642,7 +5712,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[75]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5655,7 +5725,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{75}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ChangeRequest) GetName() string {
@@ -5688,7 +5758,7 @@ type ChangeResponse struct {
 
 func (x *ChangeResponse) Reset() {
 	*x = ChangeResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5700,7 +5770,7 @@ func (x *ChangeResponse) String() string {
 func (*ChangeResponse) ProtoMessage() {}
 
 func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[76]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5713,7 +5783,7 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{76}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ChangeResponse) GetMessage() string {
@@ -5731,7 +5801,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5743,7 +5813,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[77]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5756,7 +5826,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{77}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{78}
 }
 
 type MembersResponse struct {
@@ -5768,7 +5838,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5780,7 +5850,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[78]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5793,7 +5863,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{78}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MembersResponse) GetMembers() []*MemberState {
@@ -5821,7 +5891,7 @@ type MemberState struct {
 
 func (x *MemberState) Reset() {
 	*x = MemberState{}
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5833,7 +5903,7 @@ func (x *MemberState) String() string {
 func (*MemberState) ProtoMessage() {}
 
 func (x *MemberState) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[79]
+	mi := &file_federation_intent_intentpb_intent_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5846,7 +5916,7 @@ func (x *MemberState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberState.ProtoReflect.Descriptor instead.
 func (*MemberState) Descriptor() ([]byte, []int) {
-	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{79}
+	return file_federation_intent_intentpb_intent_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MemberState) GetServer() *Server {
@@ -5895,7 +5965,7 @@ var File_federation_intent_intentpb_intent_proto protoreflect.FileDescriptor
 
 const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
-	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\x91\x11\n" +
+	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xc5\x11\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12-\n" +
 	"\x13proposed_at_unix_ms\x18\x02 \x01(\x03R\x10proposedAtUnixMs\x122\n" +
@@ -5937,7 +6007,8 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\fdecide_shift\x18\x1f \x01(\v2\x1d.pentad.intent.v1.DecideShiftH\x00R\vdecideShift\x12B\n" +
 	"\fset_measured\x18  \x01(\v2\x1d.pentad.intent.v1.SetMeasuredH\x00R\vsetMeasured\x12E\n" +
 	"\rupdate_status\x18\" \x01(\v2\x1e.pentad.intent.v1.UpdateStatusH\x00R\fupdateStatus\x12)\n" +
-	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x12-\n" +
+	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x122\n" +
+	"\x06resync\x18( \x01(\v2\x18.pentad.intent.v1.ResyncH\x00R\x06resync\x12-\n" +
 	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actorB\v\n" +
 	"\toperation\"3\n" +
 	"\x05Actor\x12\x12\n" +
@@ -6154,7 +6225,10 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x17\n" +
 	"\ais_true\x18\x05 \x01(\bR\x06isTrue\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x18\n" +
-	"\amessage\x18\a \x01(\tR\amessage\"P\n" +
+	"\amessage\x18\a \x01(\tR\amessage\"4\n" +
+	"\x06Resync\x12\x14\n" +
+	"\x05store\x18\x01 \x01(\tR\x05store\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\"P\n" +
 	"\vSetMeasured\x12A\n" +
 	"\fmeasurements\x18\x01 \x03(\v2\x1d.pentad.intent.v1.MeasurementR\fmeasurements\"\x8d\x02\n" +
 	"\vMeasurement\x12\x1e\n" +
@@ -6351,7 +6425,7 @@ func file_federation_intent_intentpb_intent_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_intent_intentpb_intent_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
 var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(Holder)(0),                        // 0: pentad.intent.v1.Holder
 	(Standing)(0),                      // 1: pentad.intent.v1.Standing
@@ -6399,45 +6473,46 @@ var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(*ClusterLiveness)(nil),            // 43: pentad.intent.v1.ClusterLiveness
 	(*SetConditions)(nil),              // 44: pentad.intent.v1.SetConditions
 	(*ReportedCondition)(nil),          // 45: pentad.intent.v1.ReportedCondition
-	(*SetMeasured)(nil),                // 46: pentad.intent.v1.SetMeasured
-	(*Measurement)(nil),                // 47: pentad.intent.v1.Measurement
-	(*MeasuredLoss)(nil),               // 48: pentad.intent.v1.MeasuredLoss
-	(*EstimatedLoss)(nil),              // 49: pentad.intent.v1.EstimatedLoss
-	(*Reconcile)(nil),                  // 50: pentad.intent.v1.Reconcile
-	(*Result)(nil),                     // 51: pentad.intent.v1.Result
-	(*Object)(nil),                     // 52: pentad.intent.v1.Object
-	(*FieldError)(nil),                 // 53: pentad.intent.v1.FieldError
-	(*Frame)(nil),                      // 54: pentad.intent.v1.Frame
-	(*Header)(nil),                     // 55: pentad.intent.v1.Header
-	(*Answer)(nil),                     // 56: pentad.intent.v1.Answer
-	(*ProposeRequest)(nil),             // 57: pentad.intent.v1.ProposeRequest
-	(*ProposeResponse)(nil),            // 58: pentad.intent.v1.ProposeResponse
-	(*ReadRevisionRequest)(nil),        // 59: pentad.intent.v1.ReadRevisionRequest
-	(*ReadRevisionResponse)(nil),       // 60: pentad.intent.v1.ReadRevisionResponse
-	(*ProgressRequest)(nil),            // 61: pentad.intent.v1.ProgressRequest
-	(*ProgressResponse)(nil),           // 62: pentad.intent.v1.ProgressResponse
-	(*SessionProgress)(nil),            // 63: pentad.intent.v1.SessionProgress
-	(*HearingRequest)(nil),             // 64: pentad.intent.v1.HearingRequest
-	(*HearingResponse)(nil),            // 65: pentad.intent.v1.HearingResponse
-	(*Checksum)(nil),                   // 66: pentad.intent.v1.Checksum
-	(*ConnectedMember)(nil),            // 67: pentad.intent.v1.ConnectedMember
-	(*ClusterHearing)(nil),             // 68: pentad.intent.v1.ClusterHearing
-	(*TransferLeadershipRequest)(nil),  // 69: pentad.intent.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 70: pentad.intent.v1.TransferLeadershipResponse
-	(*EnrolRequest)(nil),               // 71: pentad.intent.v1.EnrolRequest
-	(*Expected)(nil),                   // 72: pentad.intent.v1.Expected
-	(*EnrolResponse)(nil),              // 73: pentad.intent.v1.EnrolResponse
-	(*JoinRequest)(nil),                // 74: pentad.intent.v1.JoinRequest
-	(*JoinResponse)(nil),               // 75: pentad.intent.v1.JoinResponse
-	(*AnnounceRequest)(nil),            // 76: pentad.intent.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),           // 77: pentad.intent.v1.AnnounceResponse
-	(*ChangeRequest)(nil),              // 78: pentad.intent.v1.ChangeRequest
-	(*ChangeResponse)(nil),             // 79: pentad.intent.v1.ChangeResponse
-	(*MembersRequest)(nil),             // 80: pentad.intent.v1.MembersRequest
-	(*MembersResponse)(nil),            // 81: pentad.intent.v1.MembersResponse
-	(*MemberState)(nil),                // 82: pentad.intent.v1.MemberState
-	nil,                                // 83: pentad.intent.v1.EnrolResponse.RosterEntry
-	nil,                                // 84: pentad.intent.v1.JoinResponse.RosterEntry
+	(*Resync)(nil),                     // 46: pentad.intent.v1.Resync
+	(*SetMeasured)(nil),                // 47: pentad.intent.v1.SetMeasured
+	(*Measurement)(nil),                // 48: pentad.intent.v1.Measurement
+	(*MeasuredLoss)(nil),               // 49: pentad.intent.v1.MeasuredLoss
+	(*EstimatedLoss)(nil),              // 50: pentad.intent.v1.EstimatedLoss
+	(*Reconcile)(nil),                  // 51: pentad.intent.v1.Reconcile
+	(*Result)(nil),                     // 52: pentad.intent.v1.Result
+	(*Object)(nil),                     // 53: pentad.intent.v1.Object
+	(*FieldError)(nil),                 // 54: pentad.intent.v1.FieldError
+	(*Frame)(nil),                      // 55: pentad.intent.v1.Frame
+	(*Header)(nil),                     // 56: pentad.intent.v1.Header
+	(*Answer)(nil),                     // 57: pentad.intent.v1.Answer
+	(*ProposeRequest)(nil),             // 58: pentad.intent.v1.ProposeRequest
+	(*ProposeResponse)(nil),            // 59: pentad.intent.v1.ProposeResponse
+	(*ReadRevisionRequest)(nil),        // 60: pentad.intent.v1.ReadRevisionRequest
+	(*ReadRevisionResponse)(nil),       // 61: pentad.intent.v1.ReadRevisionResponse
+	(*ProgressRequest)(nil),            // 62: pentad.intent.v1.ProgressRequest
+	(*ProgressResponse)(nil),           // 63: pentad.intent.v1.ProgressResponse
+	(*SessionProgress)(nil),            // 64: pentad.intent.v1.SessionProgress
+	(*HearingRequest)(nil),             // 65: pentad.intent.v1.HearingRequest
+	(*HearingResponse)(nil),            // 66: pentad.intent.v1.HearingResponse
+	(*Checksum)(nil),                   // 67: pentad.intent.v1.Checksum
+	(*ConnectedMember)(nil),            // 68: pentad.intent.v1.ConnectedMember
+	(*ClusterHearing)(nil),             // 69: pentad.intent.v1.ClusterHearing
+	(*TransferLeadershipRequest)(nil),  // 70: pentad.intent.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 71: pentad.intent.v1.TransferLeadershipResponse
+	(*EnrolRequest)(nil),               // 72: pentad.intent.v1.EnrolRequest
+	(*Expected)(nil),                   // 73: pentad.intent.v1.Expected
+	(*EnrolResponse)(nil),              // 74: pentad.intent.v1.EnrolResponse
+	(*JoinRequest)(nil),                // 75: pentad.intent.v1.JoinRequest
+	(*JoinResponse)(nil),               // 76: pentad.intent.v1.JoinResponse
+	(*AnnounceRequest)(nil),            // 77: pentad.intent.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),           // 78: pentad.intent.v1.AnnounceResponse
+	(*ChangeRequest)(nil),              // 79: pentad.intent.v1.ChangeRequest
+	(*ChangeResponse)(nil),             // 80: pentad.intent.v1.ChangeResponse
+	(*MembersRequest)(nil),             // 81: pentad.intent.v1.MembersRequest
+	(*MembersResponse)(nil),            // 82: pentad.intent.v1.MembersResponse
+	(*MemberState)(nil),                // 83: pentad.intent.v1.MemberState
+	nil,                                // 84: pentad.intent.v1.EnrolResponse.RosterEntry
+	nil,                                // 85: pentad.intent.v1.JoinResponse.RosterEntry
 }
 var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	9,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
@@ -6460,7 +6535,7 @@ var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	30, // 17: pentad.intent.v1.Command.create_token:type_name -> pentad.intent.v1.CreateToken
 	40, // 18: pentad.intent.v1.Command.raise_level:type_name -> pentad.intent.v1.RaiseLevel
 	41, // 19: pentad.intent.v1.Command.set_liveness:type_name -> pentad.intent.v1.SetLiveness
-	50, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
+	51, // 20: pentad.intent.v1.Command.reconcile:type_name -> pentad.intent.v1.Reconcile
 	32, // 21: pentad.intent.v1.Command.revoke_token:type_name -> pentad.intent.v1.RevokeToken
 	44, // 22: pentad.intent.v1.Command.set_conditions:type_name -> pentad.intent.v1.SetConditions
 	33, // 23: pentad.intent.v1.Command.create_invitation:type_name -> pentad.intent.v1.CreateInvitation
@@ -6469,79 +6544,80 @@ var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	38, // 26: pentad.intent.v1.Command.set_revocation:type_name -> pentad.intent.v1.SetRevocation
 	7,  // 27: pentad.intent.v1.Command.step_shift:type_name -> pentad.intent.v1.StepShift
 	8,  // 28: pentad.intent.v1.Command.decide_shift:type_name -> pentad.intent.v1.DecideShift
-	46, // 29: pentad.intent.v1.Command.set_measured:type_name -> pentad.intent.v1.SetMeasured
+	47, // 29: pentad.intent.v1.Command.set_measured:type_name -> pentad.intent.v1.SetMeasured
 	5,  // 30: pentad.intent.v1.Command.update_status:type_name -> pentad.intent.v1.UpdateStatus
 	6,  // 31: pentad.intent.v1.Command.act:type_name -> pentad.intent.v1.Act
-	4,  // 32: pentad.intent.v1.Command.actor:type_name -> pentad.intent.v1.Actor
-	9,  // 33: pentad.intent.v1.UpdateStatus.owned:type_name -> pentad.intent.v1.Create
-	16, // 34: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
-	19, // 35: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
-	25, // 36: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
-	0,  // 37: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
-	26, // 38: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
-	26, // 39: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
-	34, // 40: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
-	36, // 41: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
-	36, // 42: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
-	36, // 43: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
-	43, // 44: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
-	42, // 45: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
-	45, // 46: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
-	47, // 47: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
-	48, // 48: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
-	49, // 49: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
-	52, // 50: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
-	53, // 51: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
-	55, // 52: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
-	52, // 53: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
-	56, // 54: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
-	26, // 55: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
-	31, // 56: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
-	43, // 57: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
-	34, // 58: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
-	39, // 59: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
-	63, // 60: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
-	68, // 61: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
-	67, // 62: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
-	66, // 63: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
-	26, // 64: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
-	72, // 65: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
-	26, // 66: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
-	72, // 67: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
-	83, // 68: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
-	1,  // 69: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
-	26, // 70: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
-	84, // 71: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
-	26, // 72: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
-	1,  // 73: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
-	2,  // 74: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	82, // 75: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	26, // 76: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	57, // 77: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	59, // 78: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	61, // 79: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	64, // 80: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	69, // 81: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	71, // 82: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	74, // 83: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	76, // 84: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	78, // 85: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	80, // 86: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	58, // 87: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	60, // 88: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	62, // 89: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	65, // 90: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	70, // 91: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	73, // 92: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	75, // 93: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	77, // 94: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	79, // 95: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	81, // 96: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	87, // [87:97] is the sub-list for method output_type
-	77, // [77:87] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	46, // 32: pentad.intent.v1.Command.resync:type_name -> pentad.intent.v1.Resync
+	4,  // 33: pentad.intent.v1.Command.actor:type_name -> pentad.intent.v1.Actor
+	9,  // 34: pentad.intent.v1.UpdateStatus.owned:type_name -> pentad.intent.v1.Create
+	16, // 35: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
+	19, // 36: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
+	25, // 37: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
+	0,  // 38: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
+	26, // 39: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
+	26, // 40: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
+	34, // 41: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
+	36, // 42: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
+	36, // 43: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
+	36, // 44: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
+	43, // 45: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
+	42, // 46: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
+	45, // 47: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
+	48, // 48: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
+	49, // 49: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
+	50, // 50: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
+	53, // 51: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
+	54, // 52: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
+	56, // 53: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
+	53, // 54: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
+	57, // 55: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
+	26, // 56: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
+	31, // 57: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
+	43, // 58: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
+	34, // 59: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
+	39, // 60: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
+	64, // 61: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
+	69, // 62: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
+	68, // 63: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
+	67, // 64: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
+	26, // 65: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
+	73, // 66: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
+	26, // 67: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
+	73, // 68: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
+	84, // 69: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
+	1,  // 70: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
+	26, // 71: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
+	85, // 72: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
+	26, // 73: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
+	1,  // 74: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
+	2,  // 75: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
+	83, // 76: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	26, // 77: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	58, // 78: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	60, // 79: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	62, // 80: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	65, // 81: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	70, // 82: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	72, // 83: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	75, // 84: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	77, // 85: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	79, // 86: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	81, // 87: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	59, // 88: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	61, // 89: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	63, // 90: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	66, // 91: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	71, // 92: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	74, // 93: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	76, // 94: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	78, // 95: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	80, // 96: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	82, // 97: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	88, // [88:98] is the sub-list for method output_type
+	78, // [78:88] is the sub-list for method input_type
+	78, // [78:78] is the sub-list for extension type_name
+	78, // [78:78] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
@@ -6582,9 +6658,10 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Command_SetMeasured)(nil),
 		(*Command_UpdateStatus)(nil),
 		(*Command_Act)(nil),
+		(*Command_Resync)(nil),
 	}
-	file_federation_intent_intentpb_intent_proto_msgTypes[44].OneofWrappers = []any{}
-	file_federation_intent_intentpb_intent_proto_msgTypes[51].OneofWrappers = []any{
+	file_federation_intent_intentpb_intent_proto_msgTypes[45].OneofWrappers = []any{}
+	file_federation_intent_intentpb_intent_proto_msgTypes[52].OneofWrappers = []any{
 		(*Frame_Header)(nil),
 		(*Frame_Object)(nil),
 		(*Frame_Answer)(nil),
@@ -6601,7 +6678,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_intent_intentpb_intent_proto_rawDesc), len(file_federation_intent_intentpb_intent_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   82,
+			NumMessages:   83,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
