@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 )
 
@@ -210,27 +208,6 @@ func endsTransaction(body []byte) bool {
 		}
 	}
 	return false
-}
-
-// logFiles returns the names that an index lists, the oldest first. Relative names begin at the data folder.
-func logFiles(dataDir, index string) (files []string, _ error) {
-	text, err := os.ReadFile(inFolder(dataDir, index))
-	if err != nil {
-		return nil, err
-	}
-	for line := range strings.Lines(string(text)) {
-		if name := strings.TrimSpace(line); name != "" {
-			files = append(files, name)
-		}
-	}
-	return files, nil
-}
-
-func inFolder(folder, path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return filepath.Join(folder, path)
 }
 
 // filesSince returns the last files of a binlog, so that they contain all wanted transactions. It relies on wanted transactions being newer

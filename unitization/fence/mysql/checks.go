@@ -3,17 +3,15 @@ package mysql
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 const (
-	// Below these amounts of free space, the check of the disk is red or yellow. It is also yellow below a twentieth of the disk.
-	leastSpace, littleSpace = 64 << 20, 1 << 30
 	// longTimeLimit is the lowest rpl_semi_sync_master_timeout that counts as no limit: a year, in milliseconds.
 	longTimeLimit = noTimeLimit / 10
 )
@@ -26,18 +24,6 @@ var (
 	}
 	tablePrivileges = []string{"INSERT", "UPDATE"}
 )
-
-func green(name, format string, args ...any) fence.Check {
-	return fence.Check{Name: name, Light: fence.Green, Finding: fmt.Sprintf(format, args...)}
-}
-
-func yellow(name, remedy, format string, args ...any) fence.Check {
-	return fence.Check{Name: name, Light: fence.Yellow, Finding: fmt.Sprintf(format, args...), Remedy: remedy}
-}
-
-func red(name, remedy, format string, args ...any) fence.Check {
-	return fence.Check{Name: name, Light: fence.Red, Finding: fmt.Sprintf(format, args...), Remedy: remedy}
-}
 
 // problems collects the findings of one check.
 type problems struct {
@@ -55,36 +41,7 @@ func (p *problems) yellow(remedy, format string, args ...any) {
 
 // or returns the findings of the worst light as one check, or a green check if there are none.
 func (p *problems) or(format string, args ...any) fence.Check {
-	if len(p.found) == 0 {
-		return green(p.name, format, args...)
-	}
-	light := fence.Yellow
-	if slices.ContainsFunc(p.found, func(c fence.Check) bool { return c.Light == fence.Red }) {
-		light = fence.Red
-	}
-	var findings, remedies []string
-	for _, c := range p.found {
-		if c.Light != light {
-			continue
-		}
-		if findings = append(findings, c.Finding); !slices.Contains(remedies, c.Remedy) {
-			remedies = append(remedies, c.Remedy)
-		}
-	}
-	return fence.Check{Name: p.name, Light: light, Finding: strings.Join(findings, " "), Remedy: strings.Join(remedies, " ")}
-}
-
-// some lists the first names. It quotes them, because users choose them.
-func some(names []string) string {
-	const most = 3
-	var quoted []string
-	for _, name := range names[:min(len(names), most)] {
-		quoted = append(quoted, fmt.Sprintf("%.80q", name))
-	}
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
-	}
-	return strings.Join(quoted, ", ")
+	return family.Worst(p.found, green(p.name, format, args...))
 }
 
 func (f *facts) checks() []fence.Check {
@@ -102,12 +59,6 @@ func (f *facts) checks() []fence.Check {
 	return checks
 }
 
-// parseVersion reads a text such as "10.11.19-MariaDB-0+deb12u1". Missing numbers are 0.
-func parseVersion(version string) (major, minor, patch int) {
-	_, _ = fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch)
-	return major, minor, patch
-}
-
 func (f *facts) server() fence.Check {
 	version := f.variables["version"]
 	switch major, minor, _ := parseVersion(version); {
@@ -119,18 +70,6 @@ func (f *facts) server() fence.Check {
 		return yellow(fence.CheckServer, "Try a switchover before you rely on it.", "MariaDB %d.%d answers, but only 10.11 is tested.", major, minor)
 	}
 	return green(fence.CheckServer, "The server answers, and has the version %s.", version)
-}
-
-// lacking returns the privileges that no line of SHOW GRANTS gives on one of the objects.
-func lacking(grants, wanted []string, objects ...string) []string {
-	var held []string
-	for _, grant := range grants {
-		list, rest, _ := strings.Cut(strings.TrimPrefix(grant, "GRANT "), " ON ")
-		if object, _, _ := strings.Cut(rest, " TO "); slices.Contains(objects, strings.NewReplacer("`", "", `"`, "").Replace(object)) {
-			held = append(held, strings.Split(list, ", ")...)
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(wanted), func(p string) bool { return slices.Contains(held, p) || slices.Contains(held, "ALL PRIVILEGES") })
 }
 
 func (f *facts) privileges() fence.Check {
@@ -336,14 +275,7 @@ func (f *facts) clients() fence.Check {
 }
 
 func (f *facts) disk() fence.Check {
-	const remedy, finding = "Free some space, for example with PURGE BINARY LOGS, or enlarge the disk.", "The data folder's disk has %d of %d MB free."
-	switch {
-	case f.free < leastSpace:
-		return red(fence.CheckDisk, remedy, finding, f.free/1e6, f.total/1e6)
-	case f.free < littleSpace || f.free < f.total/20:
-		return yellow(fence.CheckDisk, remedy, finding, f.free/1e6, f.total/1e6)
-	}
-	return green(fence.CheckDisk, finding, f.free/1e6, f.total/1e6)
+	return family.CheckDisk(f.free, f.total)
 }
 
 func (f *facts) settings() fence.Check {

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -126,14 +125,6 @@ func (r *run) load(ctx context.Context, primary peer) (string, error) {
 	})
 }
 
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
-
 // placeCopy replaces the content of the data folder by a whole new copy, if there is one. The server must not run. Each phase can be repeated.
 func (d *Driver) placeCopy() error {
 	n, err := d.notes()
@@ -180,13 +171,6 @@ func (d *Driver) placeCopy() error {
 		return os.RemoveAll(d.newFolder())
 	}
 	return nil
-}
-
-// kept reports whether an entry of the data folder belongs to the machine, and not to the data.
-func kept(entry fs.DirEntry) bool {
-	name := entry.Name()
-	return name == ownFolder || name == "lost+found" ||
-		!entry.IsDir() && slices.Contains([]string{".cnf", ".pem", ".crt", ".key", ".enc", ".flag", ".err"}, filepath.Ext(name))
 }
 
 func (d *Driver) clearFolder(binlogIndex string) error {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -207,12 +206,6 @@ func (r *run) checkServer(ctx context.Context) error {
 }
 
 var errOracle = errors.New("the driver works only with MariaDB: Oracle's MySQL has other GTIDs, and is not tested; use the driver webhook for it")
-
-func sameFile(a, b string) bool {
-	first, err1 := os.Stat(a)
-	second, err2 := os.Stat(b)
-	return err1 == nil && err2 == nil && os.SameFile(first, second)
-}
 
 func sleep(ctx context.Context, d time.Duration) error {
 	select {

@@ -1,16 +1,10 @@
 package mysql
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 
-	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 // notes are what the driver must remember after a crash. They are in the driver's folder, so no copy replaces them.
@@ -66,34 +60,12 @@ func (n notes) phase() string {
 func (d *Driver) notesFile() string { return filepath.Join(d.site.Folder, "mysql.json") }
 
 func (d *Driver) notes() (n notes, _ error) {
-	text, err := os.ReadFile(d.notesFile())
-	if errors.Is(err, fs.ErrNotExist) {
-		return n, nil
-	} else if err != nil {
-		return n, err
-	}
-	if err := json.Unmarshal(text, &n); err != nil {
-		return n, fmt.Errorf("%s is damaged: %w", d.notesFile(), err)
-	}
-	return n, nil
+	return family.ReadNotes[notes](d.notesFile())
 }
 
 // note changes the notes durably. It writes nothing if they stay the same, so repeated steps work on a full disk.
 func (d *Driver) note(change func(*notes)) error {
 	d.noting.Lock()
 	defer d.noting.Unlock()
-	n, err := d.notes()
-	if err != nil {
-		return err
-	}
-	before, _ := json.Marshal(n)
-	change(&n)
-	after, err := json.Marshal(n)
-	if err != nil || bytes.Equal(before, after) {
-		return err
-	}
-	if err := os.MkdirAll(d.site.Folder, 0o700); err != nil {
-		return err
-	}
-	return process.ReplaceFile(d.notesFile(), after, 0o600)
+	return family.ChangeNotes(d.notesFile(), change)
 }

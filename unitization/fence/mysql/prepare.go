@@ -13,13 +13,10 @@ import (
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 const (
-	// ownFolder is the driver's folder inside the data folder, for what must be on the same file system.
-	ownFolder = ".pentad"
-	// reserveSize is the space that Fence frees, so that a full disk doesn't stop it (rule 28 of stores).
-	reserveSize = 1 << 20
 	// successorLimit is how long the start of an old primary waits for an answer of the other members.
 	successorLimit = 500 * time.Millisecond
 )
@@ -145,30 +142,9 @@ func (d *Driver) checkUnused() error {
 		"or give each member its own folder", d.config.DataDir, lock.Pid)
 }
 
-func (d *Driver) reserveFile() string { return filepath.Join(d.config.DataDir, ownFolder, "reserve") }
-
-func (d *Driver) releaseReserve() { _ = os.Remove(d.reserveFile()) }
+func (d *Driver) releaseReserve() { family.ReleaseReserve(d.config.DataDir) }
 
 // keepReserve creates the reserve, unless the server needs that space now.
 func (d *Driver) keepReserve() {
-	if _, err := os.Stat(d.reserveFile()); err == nil {
-		return
-	}
-	free, _, err := diskSpace(d.config.DataDir)
-	if err == nil && free > 16*reserveSize {
-		if err = os.MkdirAll(filepath.Dir(d.reserveFile()), 0o700); err == nil {
-			err = os.WriteFile(d.reserveFile(), make([]byte, reserveSize), 0o600)
-		}
-	}
-	if err != nil {
-		d.releaseReserve()
-		d.site.Log.Warn("the reserve of disk space can't be created", "error", err)
-	}
-}
-
-// diskSpace returns the free and the total bytes of a folder's file system.
-func diskSpace(folder string) (free, total uint64, _ error) {
-	var disk syscall.Statfs_t
-	err := syscall.Statfs(folder, &disk)
-	return disk.Bavail * uint64(disk.Bsize), disk.Blocks * uint64(disk.Bsize), err
+	family.KeepReserve(d.config.DataDir, d.site.Log)
 }
