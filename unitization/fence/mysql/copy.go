@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 // newFolder gets a new copy. It is inside the data folder, which may be a mount point.
@@ -132,9 +134,6 @@ func (d *Driver) placeCopy() error {
 		return err
 	}
 	advance := func(phase string) error {
-		if err := syncPath(d.config.DataDir); err != nil {
-			return err
-		}
 		return d.note(func(n *notes) { n.Copy.Phase = phase })
 	}
 	switch n.phase() {
@@ -152,16 +151,8 @@ func (d *Driver) placeCopy() error {
 		}
 		fallthrough
 	case moving:
-		entries, err := os.ReadDir(d.newFolder())
-		if err != nil {
+		if err := family.MoveIn(d.config.DataDir, d.newFolder()); err != nil {
 			return err
-		}
-		for _, entry := range entries {
-			if name := entry.Name(); !kept(entry) {
-				if err := os.Rename(filepath.Join(d.newFolder(), name), filepath.Join(d.config.DataDir, name)); err != nil {
-					return err
-				}
-			}
 		}
 		if err := advance(placed); err != nil {
 			return err
@@ -174,29 +165,7 @@ func (d *Driver) placeCopy() error {
 }
 
 func (d *Driver) clearFolder(binlogIndex string) error {
-	var old []string
-	if binlogIndex != "" {
-		files, err := logFiles(d.config.DataDir, binlogIndex)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		old = append(files, strings.TrimSuffix(binlogIndex, ".index")+".state", binlogIndex)
-	}
-	entries, err := os.ReadDir(d.config.DataDir)
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		if !kept(entry) {
-			old = append(old, entry.Name())
-		}
-	}
-	for _, name := range old {
-		if err := os.RemoveAll(inFolder(d.config.DataDir, name)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return family.Clear(d.config.DataDir, []string{binlogIndex}, strings.TrimSuffix(binlogIndex, ".index")+".state")
 }
 
 // finishCopy tells the server the position of a copy that was just placed. The copy has brought its source's old gtid_slave_pos along.

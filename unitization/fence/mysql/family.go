@@ -15,6 +15,7 @@ var (
 	green, yellow, red                    = family.Green, family.Yellow, family.Red
 	some, parseVersion, lacking           = family.Some, family.ParseVersion, family.Lacking
 	sameFile, inFolder, logFiles          = family.SameFile, family.InFolder, family.LogFiles
+	binlogHead, crashed                   = family.BinlogHead, family.Crashed
 	diskSpace, syncPath, kept             = family.DiskSpace, family.SyncPath, family.Kept
 )
 

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 // countLoss counts the transactions in the member's binlog that the primary lacks, and saves them as a binlog in the driver's folder. If the
@@ -62,12 +62,7 @@ func (d *Driver) countLoss(ctx context.Context, index string, own, primary histo
 	}
 	return loss, process.WriteFile(loss.Saved, func(w io.Writer) error {
 		for _, e := range extents {
-			f, err := os.Open(inFolder(d.config.DataDir, e.file))
-			if err != nil {
-				return err
-			}
-			_, err = io.CopyN(w, io.NewSectionReader(f, e.offset, e.size), e.size)
-			if err = errors.Join(err, f.Close()); err != nil {
+			if err := family.CopyPart(w, inFolder(d.config.DataDir, e.file), e.offset, e.size); err != nil {
 				return err
 			}
 		}

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
+
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 // endSize is how many bytes ends keeps of each end.
@@ -33,16 +33,12 @@ type program struct {
 
 // program returns a command that holds the step's lock (rule 24 of stores). It ends with the context, together with its children.
 func (r *run) program(ctx context.Context, name string, args ...string) program {
-	p := program{exec.CommandContext(ctx, name, args...), &ends{}}
-	p.Dir, p.Stderr, p.SysProcAttr, p.WaitDelay = r.site.Folder, p.stderr, childAttributes(), answerLimit
-	p.Cancel = p.kill
-	if r.Lock != nil {
-		p.ExtraFiles = []*os.File{r.Lock}
-	}
+	p := program{family.Command(ctx, r.Lock, name, args...), &ends{}}
+	p.Dir, p.Stderr = r.site.Folder, p.stderr
 	return p
 }
 
-func (p program) kill() error { return syscall.Kill(-p.Process.Pid, syscall.SIGKILL) }
+func (p program) kill() error { return p.Cancel() }
 
 // explain adds the program's last messages to its error.
 func (p program) explain(err error) error {

@@ -2,9 +2,6 @@ package mysql
 
 import (
 	"context"
-	"encoding/binary"
-	"io"
-	"os"
 	"path/filepath"
 	"slices"
 )
@@ -22,19 +19,6 @@ type binlogNote struct {
 	Created uint32 `json:"created,omitempty"`
 	// At is the position that it had reached.
 	At string `json:"at,omitempty"`
-}
-
-// binlogHead reads the header of a file's first event. The server clears the flag inUse when it closes the file.
-func binlogHead(dataDir, name string) (created uint32, inUse bool, _ error) {
-	f, err := os.Open(inFolder(dataDir, name))
-	if err != nil {
-		return 0, false, err
-	}
-	defer f.Close()
-	head := make([]byte, len(binlogMagic)+headerSize)
-	_, err = io.ReadFull(f, head)
-	head = head[len(binlogMagic):]
-	return binary.LittleEndian.Uint32(head), head[17]&1 != 0, err
 }
 
 // noteBinlog returns the zero note if the binlog can't be read.
@@ -64,14 +48,4 @@ func (b binlogNote) wasReset(ctx context.Context, dataDir, index string) bool {
 	var oldest scanner
 	at, _ := parsePosition(b.At)
 	return oldest.file(ctx, dataDir, files[0]) == nil && (filepath.Base(files[0]) < b.File || !latest(oldest.before).covers(at))
-}
-
-// crashed reports whether the server has ended without closing its binlog. The server must not run.
-func crashed(dataDir, index string) bool {
-	files, _ := logFiles(dataDir, index)
-	if len(files) == 0 {
-		return true
-	}
-	_, inUse, err := binlogHead(dataDir, files[len(files)-1])
-	return inUse || err != nil
 }

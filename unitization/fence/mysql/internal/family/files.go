@@ -109,3 +109,45 @@ func LockHolder(dataDir string) int {
 	}
 	return 0
 }
+
+// Clear durably removes a stopped server's data, the logs of some index files, and more files. The logs may be outside the data directory.
+func Clear(dataDir string, indexes []string, more ...string) error {
+	old := slices.Clone(more)
+	for _, index := range indexes {
+		if index == "" {
+			continue
+		}
+		files, err := LogFiles(dataDir, index)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		old = append(append(old, files...), index)
+	}
+	entries, err := os.ReadDir(dataDir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range slices.DeleteFunc(entries, Kept) {
+		old = append(old, entry.Name())
+	}
+	for _, name := range old {
+		if err := os.RemoveAll(InFolder(dataDir, name)); err != nil {
+			return err
+		}
+	}
+	return SyncPath(dataDir)
+}
+
+// MoveIn durably moves the data of a new copy into a cleared data directory.
+func MoveIn(dataDir, from string) error {
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	for _, entry := range slices.DeleteFunc(entries, Kept) {
+		if err := os.Rename(filepath.Join(from, entry.Name()), filepath.Join(dataDir, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return SyncPath(dataDir)
+}
