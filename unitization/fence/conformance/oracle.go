@@ -144,17 +144,30 @@ func (s *Store) Write(ctx context.Context, member string, count int) error {
 // IDs returns the sorted ids of a member. It waits until the member answers.
 func (s *Store) IDs(member string) (ids []int64) {
 	s.t.Helper()
-	s.Eventually("read the ids of "+member, func(ctx context.Context) error {
-		client, err := s.group.Connect(ctx, s.Node(member).Address)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		ids, err = client.IDs(ctx)
+	connect := s.group.Audit
+	if connect == nil {
+		connect = s.group.Connect
+	}
+	s.Eventually("read the ids of "+member, func(ctx context.Context) (err error) {
+		ids, err = read(ctx, connect, s.Node(member).Address)
 		return err
 	})
 	slices.Sort(ids)
 	return ids
+}
+
+// Read reads the ids of a member once, as an application.
+func (s *Store) Read(ctx context.Context, member string) ([]int64, error) {
+	return read(ctx, s.group.Connect, s.Node(member).Address)
+}
+
+func read(ctx context.Context, connect func(context.Context, string) (Client, error), address string) ([]int64, error) {
+	client, err := connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.IDs(ctx)
 }
 
 // AwaitWrites waits until the Load has had some more writes acknowledged by a member.

@@ -105,6 +105,9 @@ func (n *Node) Restart(ctx context.Context) error {
 	return errors.Join(n.Server.Halt(ctx), n.replaceDriver(), n.Server.Start(ctx))
 }
 
+// Reload replaces the driver while the server goes on, as a new keeper does.
+func (n *Node) Reload() error { return n.replaceDriver() }
+
 // Losses returns what the member has reported with Step.Lost.
 func (n *Node) Losses() []fence.Loss {
 	n.mu.Lock()

@@ -26,6 +26,9 @@ type Group struct {
 	Acknowledgements int
 	// Connect connects to the server at an address, with an application's account.
 	Connect func(ctx context.Context, address string) (Client, error)
+	// Audit is like Connect, with an account that can also read at a member that refuses applications. It may be nil. If it is set, the
+	// suite checks that a returning member refuses the reads of Connect until it follows.
+	Audit func(ctx context.Context, address string) (Client, error)
 }
 
 // Member is one member of a Group.
@@ -172,12 +175,18 @@ func (s *Store) disaster(token uint64, old, target, third string) {
 	if s.Write(s.ctx, old, 1) == nil {
 		s.t.Errorf("%s accepts writes after its return", old)
 	}
+	if _, err := s.Read(s.ctx, old); err == nil && s.group.Audit != nil {
+		s.t.Errorf("%s serves reads before it follows", old)
+	}
 	surplus := slices.DeleteFunc(s.IDs(old), func(id int64) bool { return slices.Contains(kept, id) })
 	s.logParts(false)
 	s.Give(fence.Order{Action: fence.Open, Member: target, Token: token, Step: 3}, old)
 	s.logParts(!s.Interrupt)
 	s.Eventually("write at "+target, func(ctx context.Context) error { return s.Write(ctx, target, 3) })
 	s.AwaitCopies(target)
+	if _, err := s.Read(s.ctx, old); err != nil {
+		s.t.Errorf("%s follows, but serves no reads: %v", old, err)
+	}
 
 	loss := s.lastLoss(old)
 	s.t.Logf("%s had %d transactions that %s lacks, %d of them acknowledged; it reports %d", old, len(surplus), target, missing, loss.Transactions)

@@ -47,7 +47,7 @@ func (p *problems) or(format string, args ...any) fence.Check {
 func (f *facts) checks() []fence.Check {
 	checks := []fence.Check{
 		f.server(), f.privileges(), f.bypasses(), f.folder(), f.role(), f.replication(), f.distance(), f.clients(), f.disk(), f.settings(),
-		f.errant(), f.filtered(), f.unlogged(),
+		f.errant(), f.filtered(), f.unlogged(), f.conflicts(), f.connections(), f.scheduled(),
 	}
 	for i, c := range checks {
 		if err := f.unread[c.Name]; errors.Is(err, errNoSetup) {
@@ -92,7 +92,7 @@ func (f *facts) privileges() fence.Check {
 // bypasses reports what can write at a fenced member.
 func (f *facts) bypasses() fence.Check {
 	p := problems{name: fence.CheckFence}
-	var remote, local, running, waiting, disabled []string
+	var remote, local, running, waiting []string
 	for _, a := range f.accounts {
 		switch name := a["user"] + "@" + a["host"]; {
 		case a["user"] == f.user:
@@ -104,34 +104,29 @@ func (f *facts) bypasses() fence.Check {
 	}
 	for _, e := range f.events {
 		switch {
-		case e["status"] == "DISABLED":
-		case e["privileged"] == "1" && e["status"] == "ENABLED" && f.variables["event_scheduler"] == "ON":
+		case e["status"] == disabled || f.movesEvents: // a fence stops the scheduler
+		case e["privileged"] == "1" && e["status"] == enabled && f.variables["event_scheduler"] == "ON":
 			running = append(running, e["name"])
 		case e["privileged"] == "1":
 			waiting = append(waiting, e["name"])
-		case e["status"] == "SLAVESIDE_DISABLED":
-			disabled = append(disabled, e["name"])
 		}
 	}
 	const revoke, redefine = "Run REVOKE READ_ONLY ADMIN ON *.* for these accounts, or for their roles.", "Give them a definer without READ_ONLY ADMIN."
+	const orGrant = redefine + " Or grant SUPER and SET USER to the driver, which then stops the scheduler in a fence."
 	if len(remote) > 0 {
 		p.red(revoke, "The accounts %s have READ_ONLY ADMIN, so they can write at a fenced member.", some(remote))
 	}
 	if len(running) > 0 {
-		p.red(redefine, "The events %s run with READ_ONLY ADMIN, so they can write at a fenced member.", some(running))
+		p.red(orGrant, "The events %s run with READ_ONLY ADMIN, so they can write at a fenced member.", some(running))
 	}
 	if len(local) > 0 {
 		p.yellow(revoke, "The accounts %s have READ_ONLY ADMIN, so they can write at a fenced member from its own machine.", some(local))
 	}
 	if len(waiting) > 0 {
-		p.yellow(redefine, "The events %s don't run here now, but would run with READ_ONLY ADMIN.", some(waiting))
+		p.yellow(orGrant, "The events %s don't run here now, but would run with READ_ONLY ADMIN.", some(waiting))
 	}
 	if len(f.routines) > 0 {
 		p.yellow(redefine, "The routines %s run with READ_ONLY ADMIN, so their callers can write at a fenced member.", some(f.routines))
-	}
-	if len(disabled) > 0 {
-		p.yellow("After a switchover, run ALTER EVENT with ENABLE at the new primary.", "The events %s won't run if this member becomes the primary.",
-			some(disabled))
 	}
 	return p.or("Only the driver and the machine's administrators get past read_only.")
 }
@@ -214,6 +209,9 @@ func (f *facts) replication() fence.Check {
 		if v["sync_binlog"] != "1" {
 			p.yellow("Set sync_binlog = 1.", "sync_binlog is %s, so after a power cut the primary may have less than its replicas.", v["sync_binlog"])
 		}
+		if flush := v["innodb_flush_log_at_trx_commit"]; flush != "1" && flush != "3" {
+			p.yellow("Set innodb_flush_log_at_trx_commit = 1.", "innodb_flush_log_at_trx_commit is %s, so after a crash the tables may lack what the binlog has.", flush)
+		}
 		return p.or("Writes don't wait for a replica.")
 	}
 	for _, name := range []string{"sync_binlog", "sync_relay_log", "innodb_flush_log_at_trx_commit"} {
@@ -270,6 +268,9 @@ func (f *facts) clients() fence.Check {
 	case f.large > 0:
 		return yellow(fence.CheckSessions, "Let them end before a planned switchover.",
 			"A fence would end %d sessions. %d transactions have changed more than 10000 rows, and their rollback delays it.", f.sessions, f.large)
+	case f.prepared > 0:
+		return yellow(fence.CheckSessions, "Finish them now, or at the new primary. XA RECOVER lists them.",
+			"A fence would end %d sessions. %d prepared XA transactions would keep their locks at the new primary.", f.sessions, f.prepared)
 	}
 	return green(fence.CheckSessions, "A fence would end %d sessions.", f.sessions)
 }
@@ -291,9 +292,6 @@ func (f *facts) settings() fence.Check {
 	}
 	if v["binlog_format"] == "STATEMENT" {
 		p.red("Set binlog_format to ROW or MIXED.", "binlog_format is STATEMENT, so this member can't apply the driver's tokens.")
-	}
-	if delay := f.own.link["SQL_Delay"]; delay != "" && delay != "0" {
-		p.red("Set master_delay to 0, or remove this member from the Store.", "The replica has a delay of %s seconds, and a fence waits for it.", delay)
 	}
 	for _, obstacle := range f.obstacles {
 		p.yellow("Correct that, or make the copy by hand after a Disaster.", "The member can't get a new copy by itself, because %s.", obstacle)
@@ -322,13 +320,21 @@ func (f *facts) filtered() fence.Check {
 		return red(fence.CheckFilters, "Remove these settings. Then copy each replica anew that may lack changes.",
 			"The member leaves changes out by %s, so the members may not have the same data.", strings.Join(f.filters, ", "))
 	}
+	if len(f.unloggers) > 0 {
+		return yellow(fence.CheckFilters, "Revoke SUPER and BINLOG ADMIN from them.",
+			"The accounts %s can set sql_log_bin = 0. A switchover loses such writes, and can't count them.", some(f.unloggers))
+	}
 	return green(fence.CheckFilters, "The member logs and applies all changes.")
 }
 
 func (f *facts) unlogged() fence.Check {
+	p := problems{name: fence.CheckUnlogged}
+	if len(f.plain) > 0 {
+		p.yellow("Convert them to InnoDB.", "The tables %s can't roll back, so a fence or a crash may leave half a statement in them.", some(f.plain))
+	}
 	if len(f.volatile) > 0 {
-		return yellow(fence.CheckUnlogged, "Convert them to InnoDB.",
+		p.yellow("Convert them to InnoDB.",
 			"A restart empties the MEMORY tables %s. A replica logs that as its own transaction, and is then errant.", some(f.volatile))
 	}
-	return green(fence.CheckUnlogged, "No table has the engine MEMORY.")
+	return p.or("No table has the engine MEMORY, MyISAM or Aria.")
 }

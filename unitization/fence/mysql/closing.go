@@ -15,6 +15,8 @@ const (
 	statementLimit = 20 * time.Millisecond
 	// acknowledgeLimit is how long commits may wait for a connected replica while the primary closes.
 	acknowledgeLimit = time.Second
+	// leading begins the state of the session that waits for a replica.
+	leading = "Waiting for semi-sync ACK"
 )
 
 // errStuck means that only the end of the server can close it safely.
@@ -31,7 +33,7 @@ type client struct {
 	blocked bool
 }
 
-// clients returns all sessions except the step's own, the server's own threads, and those that feed replicas. Unlike information_schema, SHOW
+// clients returns all sessions except the step's own, spares, the server's threads, and those that feed replicas. Unlike information_schema, SHOW
 // PROCESSLIST needs no room on a disk.
 func (r *run) clients(ctx context.Context) (list []client, _ error) {
 	all, err := r.db.rows(ctx, "SHOW PROCESSLIST")
@@ -40,12 +42,12 @@ func (r *run) clients(ctx context.Context) (list []client, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if id == r.sessionID || !isClient(p) {
+		if id == r.sessionID || !isClient(p) || r.isOwn(p, spareSchema) {
 			continue
 		}
 		list = append(list, client{
-			id: id, leader: strings.HasPrefix(p["State"], "Waiting for semi-sync ACK"), blocked: strings.HasPrefix(p["State"], "Waiting for"),
-			step:   p["User"] == r.config.User && p["Host"] == "localhost" && p["db"] == stepSchema,
+			id: id, leader: strings.HasPrefix(p["State"], leading), blocked: strings.HasPrefix(p["State"], "Waiting for"),
+			step:   r.isOwn(p, stepSchema),
 			writes: strings.HasPrefix(p["Info"], "INSERT") || strings.HasPrefix(p["Info"], "UPDATE"),
 		})
 	}
@@ -55,6 +57,11 @@ func (r *run) clients(ctx context.Context) (list []client, _ error) {
 func isClient(process row) bool {
 	command := process["Command"]
 	return process["User"] != "system user" && command != "Binlog Dump" && command != "Daemon" && !strings.HasPrefix(command, "Slave_")
+}
+
+// isOwn reports whether a session belongs to a driver on this machine, and has a default database.
+func (d *Driver) isOwn(process row, schema string) bool {
+	return process["User"] == d.config.User && process["Host"] == "localhost" && process["db"] == schema
 }
 
 func isLeader(c client) bool { return c.leader }
@@ -111,6 +118,8 @@ func (r *run) close(ctx context.Context, haltWaiting bool) error {
 	r.Doing("close", "")
 	try, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
+	r.makeRoom(try)
+	r.logEvents("stop the event scheduler", r.stopScheduler(try))
 	err := r.setReadOnly(try, haltWaiting)
 	if err == nil {
 		// Open transactions can't commit any more, but their locks would stop replication.

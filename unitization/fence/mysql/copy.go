@@ -58,6 +58,10 @@ func (r *run) copyObstacle(ctx context.Context, variables row, primary peer) err
 		return err
 	}
 	defer source.close()
+	// The copy has the source's accounts and its enabled events, which must not run at its first start.
+	if _, err := r.noteGrants(ctx, source); err != nil {
+		return err
+	}
 	tables, err := source.otherEngines(ctx)
 	if obstacles := r.copyObstacles(variables, tables); err == nil && len(obstacles) > 0 {
 		err = errors.New(strings.Join(obstacles, "; "))
@@ -96,7 +100,6 @@ func (d *Driver) copyObstacles(variables row, others []row) (obstacles []string)
 
 // load fills the new folder, and returns the value of gtid_binlog_state for it.
 func (r *run) load(ctx context.Context, primary peer) (string, error) {
-	r.Doing("copy", "")
 	if err := errors.Join(os.RemoveAll(r.newFolder()), os.MkdirAll(r.newFolder(), 0o700)); err != nil {
 		return "", err
 	}
@@ -104,7 +107,7 @@ func (r *run) load(ctx context.Context, primary peer) (string, error) {
 	if len(r.config.CopyCommand) > 0 {
 		load = r.loadBackup
 	}
-	end, err := load(ctx, primary.Member)
+	end, err := r.inTurn(ctx, primary.Member, load)
 	if err != nil {
 		return "", err
 	}

@@ -36,9 +36,13 @@ type Driver struct {
 	faults faults
 
 	noting sync.Mutex
-	// startedClosed says that the server has been closed since Prepare started it.
-	startedClosed atomic.Bool
-	lag           lagMeter
+	// startedClosed says that the server has been closed since Prepare started it, and opened that this Driver has opened it since.
+	// Neither is set if the Driver has found the server running.
+	startedClosed, opened atomic.Bool
+	spares                chan *session
+	progress              atomic.Pointer[progress]
+	turnLimit             time.Duration
+	lag                   lagMeter
 }
 
 var _ fence.Database = (*Driver)(nil)
@@ -66,11 +70,8 @@ func New(config Config, site fence.Site) (*Driver, error) {
 		return nil, err
 	}
 	config.User, site.Log = cmp.Or(config.User, "pentad"), cmp.Or(site.Log, slog.New(slog.DiscardHandler))
-	return &Driver{config: config, site: site, allow: allow}, nil
+	return &Driver{config: config, site: site, allow: allow, spares: make(chan *session, spareCount), turnLimit: turnLimit}, nil
 }
-
-// Close implements fence.Database. It has nothing to do, because each call ends its own connections.
-func (d *Driver) Close() {}
 
 // Status implements fence.Database. The position covers what the member has applied. After Fence, that includes its relay log.
 func (d *Driver) Status(ctx context.Context) (open bool, at fence.Position, err error) {
@@ -102,19 +103,28 @@ type run struct {
 	fence.Step
 	db        *session
 	sessionID uint64
+	// stopWatching ends watchLocks.
+	stopWatching func()
 }
 
-func (d *Driver) begin(step fence.Step) *run {
+func (d *Driver) begin(ctx context.Context, step fence.Step) *run {
 	if step.Doing == nil {
 		step.Doing = func(string, string) {}
 	}
-	return &run{Driver: d, Step: step}
+	r := &run{Driver: d, Step: step}
+	r.stopWatching = r.watchLocks(ctx)
+	return r
+}
+
+func (r *run) end() {
+	r.stopWatching()
+	r.disconnect()
 }
 
 // step starts the server if necessary, connects to it, and calls do.
 func (d *Driver) step(ctx context.Context, step fence.Step, do func(*run, context.Context) error) error {
-	r := d.begin(step)
-	defer r.disconnect()
+	r := d.begin(ctx, step)
+	defer r.end()
 	if err := r.connect(ctx); err != nil {
 		return err
 	}
@@ -166,7 +176,7 @@ func (r *run) awaitServer(ctx context.Context) (err error) {
 		r.db, err = r.local(try, stepSchema)
 		cancel()
 		switch {
-		case err == nil || final(err) || r.mustClose() && time.Since(began) > answerLimit:
+		case err == nil || final(err) || (r.mustClose() || isError(err, errFull)) && time.Since(began) > answerLimit:
 			return err
 		case r.site.Server.PID() == 0:
 			return fmt.Errorf("the server has ended: read its error log: %w", err)

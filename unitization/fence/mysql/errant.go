@@ -135,7 +135,9 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 	if n.Primary != nil && n.Primary.Binlog.wasReset(ctx, d.config.DataDir, v.binlogIndex) {
 		o.Errant = resetReason
 	}
-	if o.Errant == "" && v.link != nil {
+	if v.link == nil {
+		d.progress.Store(nil)
+	} else if o.Errant == "" {
 		if o, err = d.findSkipped(ctx, s, v, o); err != nil {
 			return v, o, err
 		}
@@ -150,42 +152,6 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 		d.site.Log.Warn("can't write the driver's notes", "error", err)
 	}
 	return v, o, nil
-}
-
-// findSkipped finds a replica that leaves transactions out by a setting, or that has passed a failed transaction without applying it. That is
-// what sql_slave_skip_counter and a change of gtid_slave_pos do.
-func (d *Driver) findSkipped(ctx context.Context, s *session, v view, o originNote) (originNote, error) {
-	filters, err := s.replicaFilters(ctx, v.link)
-	if len(filters) > 0 {
-		o.Errant = fmt.Sprintf("has replicated with %s, so it may lack transactions", filters[0])
-	}
-	if err != nil || len(filters) > 0 {
-		return o, err
-	}
-	if stuck, _ := parsePosition(o.Stuck); o.Failed && !stuck.covers(v.at()) {
-		next := map[uint32]uint64{}
-		for domain, g := range v.at() {
-			if !stuck.has(g) {
-				next[domain] = stuck[domain].sequence + 1
-			}
-		}
-		_, err := d.scanBinlog(ctx, v.binlogIndex, func(g gtid) bool { return !stuck.has(g) }, &scanner{found: func(t transaction) {
-			if next[t.domain] == t.sequence {
-				delete(next, t.domain)
-			}
-		}})
-		if ctx.Err() != nil {
-			return o, ctx.Err()
-		}
-		if err != nil || len(next) > 0 {
-			o.Errant = fmt.Sprintf("failed to apply the transaction after %q, and its binlog doesn't show that it has applied it since", o.Stuck)
-		}
-		o.Failed, o.Stuck = false, ""
-	}
-	if v.link.applyError() != 0 {
-		o.Failed, o.Stuck = true, v.at().String()
-	}
-	return o, nil
 }
 
 // vet is examine for a step. It turns gtid_strict_mode off at an errant member. The member then applies transactions whose numbers it has

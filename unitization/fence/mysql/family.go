@@ -22,9 +22,19 @@ var (
 type row = family.Row
 
 // session is one connection to a server.
-type session struct{ *family.Session }
+type session struct {
+	*family.Session
+	// release takes a spare connection back. It is nil for the others.
+	release func(*session)
+}
 
-func (s *session) close() { s.Close() }
+func (s *session) close() {
+	if s.release != nil {
+		s.release(s)
+	} else {
+		s.Close()
+	}
+}
 
 func (s *session) exec(ctx context.Context, statement string, args ...any) error {
 	return s.Exec(ctx, statement, args...)

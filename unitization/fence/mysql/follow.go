@@ -15,8 +15,8 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 	if !ok || target.Name == step.Self {
 		return fmt.Errorf("the order names %q, which is not another member", step.Order.Member)
 	}
-	r := d.begin(step)
-	defer r.disconnect()
+	r := d.begin(ctx, step)
+	defer r.end()
 	err := r.connect(ctx)
 	if errors.Is(err, fence.ErrNoData) {
 		err = r.fill(ctx, target)
@@ -25,9 +25,18 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 		err = r.follow(ctx, target)
 	}
 	if err == nil {
-		d.keepReserve()
+		_, _, err = r.vet(ctx, nil) // findGap begins here
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	d.keepReserve()
+	_, _, err = r.learnEvents(ctx, r.db, &target)
+	if step.Order.Token == 0 {
+		err = errors.Join(err, r.note(func(n *notes) { n.Events.First = target.Name }))
+	}
+	r.logEvents("note the primary's events", err)
+	return r.serve(ctx)
 }
 
 // fill makes the first copy in an empty data folder. That removes nothing, so it needs no decision.
@@ -56,6 +65,11 @@ func (r *run) fill(ctx context.Context, target fence.Member) error {
 }
 
 func (r *run) follow(ctx context.Context, target fence.Member) error {
+	// A primary that has missed its fence may have writes that the store has lost. It must close even if it can't refuse their readers.
+	var open bool
+	if r.db.QueryRowContext(ctx, "SELECT NOT @@read_only").Scan(&open) == nil && open {
+		_ = r.db.admit(ctx, false)
+	}
 	if err := r.shut(ctx, true); err != nil {
 		return err
 	}
@@ -97,6 +111,11 @@ func (r *run) follow(ctx context.Context, target fence.Member) error {
 		}
 	}
 	diverged := origin.incomplete() || !own.within(primary.history)
+	if diverged {
+		if err := r.turnAway(ctx); err != nil {
+			return err
+		}
+	}
 	if diverged && !decided {
 		return r.undecided(fmt.Errorf("this member (%s) may have transactions that member %s (%s) lacks", own.at(), target.Name, primary.at()))
 	}
@@ -174,6 +193,8 @@ func (r *run) reportLoss(ctx context.Context, own view, origin originNote, prima
 	case loss.Uncounted != "":
 	case origin.incomplete():
 		loss.Uncounted = fmt.Sprintf("member %s %s", r.Self, origin.Errant)
+	case n.Primary != nil && n.Primary.ReopenedTorn:
+		loss.Uncounted = fmt.Sprintf("member %s %s", r.Self, tornReason)
 	case len(filters) > 0:
 		loss.Uncounted = fmt.Sprintf("member %s has %s, so its binlog doesn't show all writes", r.Self, filters[0])
 	case primary.loose || primary.marks > own.marks:

@@ -96,7 +96,7 @@ func (g *group) describe(members, acknowledgements int) conformance.Group {
 	if g.local, err = local.Create(t.Context(), options); err != nil {
 		t.Fatal(err)
 	}
-	described := conformance.Group{Driver: "mysql", Acknowledgements: acknowledgements, Connect: g.connect}
+	described := conformance.Group{Driver: "mysql", Acknowledgements: acknowledgements, Connect: g.connect, Audit: g.audit}
 	for _, m := range g.local.Members {
 		described.Members = append(described.Members, conformance.Member{
 			Name: m.Name, Address: m.Address, Command: m.Command, Dir: m.Folder,
@@ -145,6 +145,15 @@ func dial(ctx context.Context, dsn string) (client, error) {
 
 func (g *group) connect(ctx context.Context, address string) (conformance.Client, error) {
 	return dial(ctx, g.local.DSN(address))
+}
+
+// audit connects with the driver's account.
+func (g *group) audit(ctx context.Context, address string) (conformance.Client, error) {
+	password, err := os.ReadFile(g.member("a").Config.PasswordFile)
+	if err != nil {
+		return nil, err
+	}
+	return dial(ctx, fmt.Sprintf("pentad:%s@tcp(%s)/app", strings.TrimSpace(string(password)), address))
 }
 
 func (c client) Write(ctx context.Context, id int64) error {

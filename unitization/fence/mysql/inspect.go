@@ -17,6 +17,8 @@ const (
 	inspectLimit, primaryLimit = 4 * time.Second, 1500 * time.Millisecond
 	// readOnlyAdmin is the bit of the privilege READ_ONLY ADMIN in mysql.global_priv (sql/privilege.h of MariaDB).
 	readOnlyAdmin = 1 << 33
+	// binlogAdmin has the bits of SUPER and BINLOG ADMIN. Each allows SET sql_log_bin = 0.
+	binlogAdmin = 1<<15 | 1<<36
 )
 
 // facts are what Inspect reads. The checks are pure functions of them.
@@ -26,17 +28,24 @@ type facts struct {
 	wrongFolder   bool
 	own           view
 	origin        originNote
-	// filters are the settings that leave changes out, and volatile the tables of the engine MEMORY.
-	filters, volatile []string
+	// filters are the settings that leave changes out, and unloggers the remote accounts that can turn the binlog off.
+	filters, unloggers []string
+	// volatile are the tables of the engine MEMORY, and plain those of MyISAM and Aria.
+	volatile, plain   []string
 	variables, status row
 	grants            []string
 	// accounts and routines get past read_only, and so do the events with the column privileged.
 	accounts, events []row
 	routines         []string
-	// large counts the transactions whose rollback would take long.
-	sessions, large int
-	free, total     uint64
-	obstacles       []string
+	// large counts the transactions whose rollback would take long, and prepared the prepared XA transactions.
+	sessions, large, prepared, freeConnections int
+	// conflict is the lock that blocks replication.
+	conflict string
+	// movesEvents and suspended are Granted and Suspended of eventsNote.
+	movesEvents, suspended    bool
+	schedule, primarySchedule schedule
+	free, total               uint64
+	obstacles                 []string
 	// primary is the member that this one should follow. It is nil if there is none.
 	primary *peer
 	// twins are other members that share a server_id. Only the primary looks for them.
@@ -60,6 +69,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	if err != nil {
 		return fence.Evidence{Checks: d.unreachable(err)}
 	}
+	d.keepSpares(ctx)
 	instance := sha256.Sum256(fmt.Append(nil, f.variables["hostname"], "\x00", f.variables["server_id"], "\x00", f.variables["datadir"]))
 	major, minor, _ := parseVersion(f.variables["version"])
 	return fence.Evidence{
@@ -72,7 +82,10 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 // doesn't start, or applications get other results after a switchover.
 func (f *facts) shared() map[string]string {
 	settings := map[string]string{}
-	for _, name := range []string{"lower_case_table_names", "innodb_page_size", "character_set_server", "collation_server", "sql_mode", "time_zone"} {
+	for _, name := range []string{
+		"lower_case_table_names", "innodb_page_size", "character_set_server", "collation_server", "sql_mode", "time_zone", "binlog_format",
+		"max_allowed_packet", "innodb_default_row_format", "default_storage_engine", "log_bin_trust_function_creators",
+	} {
 		settings[name] = f.variables[name]
 	}
 	return settings
@@ -84,6 +97,8 @@ func (d *Driver) unreachable(err error) []fence.Check {
 	switch {
 	case errors.Is(err, errOracle):
 		remedy = "Use MariaDB, or the driver webhook."
+	case isError(err, errFull):
+		remedy = "End some sessions, and limit the applications' accounts with MAX_USER_CONNECTIONS."
 	case final(err):
 		remedy = "Run the setup SQL of docs/guides/connect/stores/mariadb.md, and check the fields user and passwordFile in the keeper's configuration."
 	}
@@ -121,8 +136,11 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	read(fence.CheckSettings, err)
 	read(fence.CheckUnlogged, err)
 	for _, table := range tables {
-		if table["engine"] == "MEMORY" {
+		switch table["engine"] {
+		case "MEMORY":
 			f.volatile = append(f.volatile, table["name"])
+		case "MyISAM", "Aria":
+			f.plain = append(f.plain, table["name"])
 		}
 	}
 	if f.wrongFolder = !sameFile(f.variables["datadir"], d.config.DataDir); !f.wrongFolder {
@@ -146,6 +164,13 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	if err == nil {
 		d.measureLag(f, logs)
 	}
+	if err == nil && f.own.link != nil {
+		f.conflict, err = d.readConflict(ctx, s)
+		read(fence.CheckConflicts, err)
+	}
+	f.freeConnections, err = s.freeConnections(ctx)
+	read(fence.CheckConnections, err)
+	read(fence.CheckEvents, d.readEvents(ctx, s, f))
 	read(fence.CheckFilters, f.readFilters(ctx, s))
 	read(fence.CheckFence, f.readBypasses(ctx, s))
 	read(fence.CheckSessions, f.readSessions(ctx, s))
@@ -183,7 +208,13 @@ func (f *facts) readFilters(ctx context.Context, s *session) error {
 	replica, err1 := s.replicaFilters(ctx, f.own.link)
 	binlog, err2 := s.binlogFilters(ctx)
 	f.filters = append(replica, binlog...)
-	return errors.Join(err1, err2)
+	accounts, err3 := s.rows(ctx, withPrivileged(binlogAdmin)+privilegedAccounts)
+	for _, a := range accounts {
+		if a["user"] != f.user && a["host"] != "localhost" {
+			f.unloggers = append(f.unloggers, a["user"]+"@"+a["host"])
+		}
+	}
+	return errors.Join(err1, err2, err3)
 }
 
 func (f *facts) readSessions(ctx context.Context, s *session) error {
@@ -192,21 +223,33 @@ func (f *facts) readSessions(ctx context.Context, s *session) error {
 		return err
 	}
 	for _, process := range all {
-		if isClient(process) && process["User"] != f.user {
+		if isApplication(process, f.user) {
 			f.sessions++
 		}
+	}
+	prepared, err := s.rows(ctx, "XA RECOVER")
+	if f.prepared = len(prepared); err != nil {
+		return err
 	}
 	return s.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_rows_modified > 10000").Scan(&f.large)
 }
 
-// readBypasses finds everything that may write in spite of read_only. An account with a role counts if the role has the privilege.
-func (f *facts) readBypasses(ctx context.Context, s *session) (err error) {
-	with := `WITH RECURSIVE privileged (user, host) AS (
-		SELECT user, host FROM mysql.global_priv WHERE CAST(JSON_VALUE(priv, '$.access') AS UNSIGNED) & ` + strconv.Itoa(readOnlyAdmin) + `
+// withPrivileged begins a query with the table privileged: the accounts and roles that have one of some privileges, also through a role.
+func withPrivileged(bits int64) string {
+	return `WITH RECURSIVE privileged (user, host) AS (
+		SELECT user, host FROM mysql.global_priv WHERE CAST(JSON_VALUE(priv, '$.access') AS UNSIGNED) & ` + strconv.FormatInt(bits, 10) + `
 		UNION SELECT m.user, m.host FROM mysql.roles_mapping m JOIN privileged p ON p.host = '' AND m.role = p.user) `
+}
+
+// privilegedAccounts follows withPrivileged, and selects the accounts that can log in.
+const privilegedAccounts = `SELECT user, host FROM privileged JOIN mysql.global_priv USING (user, host)
+		WHERE (host <> '' OR user = 'PUBLIC') AND COALESCE(JSON_VALUE(priv, '$.account_locked'), 0) IN ('0', 'false') ORDER BY user, host`
+
+// readBypasses finds everything that may write in spite of read_only.
+func (f *facts) readBypasses(ctx context.Context, s *session) (err error) {
+	with := withPrivileged(readOnlyAdmin)
 	const isPrivileged = "definer IN (SELECT CONCAT(user, '@', host) FROM privileged)"
-	f.accounts, err = s.rows(ctx, with+`SELECT user, host FROM privileged JOIN mysql.global_priv USING (user, host)
-		WHERE (host <> '' OR user = 'PUBLIC') AND COALESCE(JSON_VALUE(priv, '$.account_locked'), 0) IN ('0', 'false') ORDER BY user, host`)
+	f.accounts, err = s.rows(ctx, with+privilegedAccounts)
 	if err != nil {
 		return err
 	}

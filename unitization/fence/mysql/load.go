@@ -28,6 +28,9 @@ func (r *run) loadDump(ctx context.Context, primary fence.Member) (position, err
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkPrepared(ctx, primary); err != nil {
+		return nil, err
+	}
 	private, err := os.MkdirTemp("", "pentad-copy")
 	if err != nil {
 		return nil, err
@@ -69,6 +72,23 @@ func (r *run) loadDump(ctx context.Context, primary fence.Member) (position, err
 }
 
 var dumpPosition = regexp.MustCompile(`(?m)^-- SET GLOBAL gtid_slave_pos='([0-9,-]*)';$`)
+
+// checkPrepared returns an error if the primary has prepared XA transactions. A dump lacks their changes, but its position is behind them.
+func (r *run) checkPrepared(ctx context.Context, primary fence.Member) error {
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	source, err := r.remote(ctx, primary)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	prepared, err := source.rows(ctx, "XA RECOVER")
+	if len(prepared) > 0 {
+		return fmt.Errorf("member %s has %d prepared XA transactions, which a logical copy would lack: list them with XA RECOVER, and finish them",
+			primary.Name, len(prepared))
+	}
+	return err
+}
 
 // definitionChanges returns the primary's counters of the statements that a snapshot doesn't isolate.
 func (r *run) definitionChanges(ctx context.Context, primary fence.Member) (row, error) {

@@ -17,6 +17,10 @@ type notes struct {
 	Copy *copyNote `json:"copy,omitempty"`
 	// Origin says whether all of the member's data belongs to the store's history.
 	Origin originNote `json:"origin,omitzero"`
+	// Events has what the member needs to run the store's events as the primary.
+	Events eventsNote `json:"events,omitzero"`
+	// Delay is the operator's master_delay while a switchover suspends it.
+	Delay int `json:"delay,omitempty"`
 }
 
 // primaryNote has what Prepare needs to know about a primary whose server doesn't run.
@@ -27,9 +31,11 @@ type primaryNote struct {
 	Lineage     string         `json:"lineage,omitempty"`
 	BinlogIndex string         `json:"binlogIndex,omitempty"`
 	Binlog      binlogNote     `json:"binlog,omitzero"`
-	// Unsynced says that a crash can take acknowledged commits from the binlog, and Torn that such a crash has happened.
+	// Unsynced says that a crash can take acknowledged commits from the binlog or the tables, and Torn that such a crash has happened.
 	Unsynced bool `json:"unsynced,omitempty"`
 	Torn     bool `json:"torn,omitempty"`
+	// ReopenedTorn says that the member went on as the primary after such a crash.
+	ReopenedTorn bool `json:"reopenedTorn,omitempty"`
 	// Loss was counted before a start that may have truncated the binlog.
 	Loss *fence.Loss `json:"loss,omitempty"`
 }

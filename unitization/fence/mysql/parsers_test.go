@@ -126,6 +126,20 @@ func TestTheScannerRefusesWhatItCannotRead(t *testing.T) {
 	}
 }
 
+func helpWith(scheduler, initConnect string) string {
+	return "  --init-connect=name Commands\n\nevent-scheduler   " + scheduler + "\nflush   FALSE\ninit-connect   " + initConnect + "\ninit-file   (No default value)\n"
+}
+
+func TestOptionsSurviveTheServersTable(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		scheduler := rapid.SampledFrom([]string{"ON", "OFF", "DISABLED"}).Draw(t, "scheduler")
+		want := options{rapid.StringMatching(`(SET(.|\n|\ninit-file |\ninit-connect )*)?`).Draw(t, "init_connect"), scheduler == "ON"}
+		if got, ok := parseOptions(helpWith(scheduler, want.initConnect)); !ok || got != want {
+			t.Fatalf("got %+v, %t", got, ok)
+		}
+	})
+}
+
 func FuzzParsers(f *testing.F) {
 	w := newLog(4)
 	w.event(gtidListEvent, 0, []byte{1, 0, 0, 0}, make([]byte, 16))
@@ -135,7 +149,11 @@ func FuzzParsers(f *testing.F) {
 	f.Add(w.Bytes())
 	f.Add([]byte("0-1-17, 2-3-4"))
 	f.Add([]byte("GRANT SELECT, RELOAD ON *.* TO `pentad`@`%`"))
+	f.Add([]byte(helpWith("ON", "SET @a = 1")))
 	f.Fuzz(func(t *testing.T, data []byte) {
+		if got, _ := parseOptions(string(data)); !bytes.Contains(data, []byte(got.initConnect)) {
+			t.Fatalf("%q is not in the text", got.initConnect)
+		}
 		found, _ := scan(data)
 		end := int64(0)
 		for _, next := range found {

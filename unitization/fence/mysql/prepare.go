@@ -68,7 +68,7 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 	if d.mayTruncate(ctx, now.Primary) || d.faults.alwaysTruncate.Active() {
 		role = "--init-rpl-role=SLAVE"
 	}
-	launch.Args = append(launch.Args, role)
+	launch.Args = slices.Concat(launch.Args, []string{role}, d.startGuards(ctx))
 	if now.phase() == loading { // the old data has writes that the store has lost (rule 12 of stores)
 		launch.Args = append(launch.Args, "--skip-networking")
 	}
@@ -76,6 +76,7 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 		launch.Args = launch.Args[1:]
 	}
 	d.startedClosed.Store(true)
+	d.opened.Store(false)
 	return launch, nil
 }
 

@@ -22,7 +22,7 @@ func withFiles(t *testing.T, files ...string) *Driver {
 			t.Fatal(err)
 		}
 	}
-	d, err := New(config, fence.Site{Command: []string{"mariadbd"}, Server: struct{ fence.Server }{}, Folder: t.TempDir()})
+	d, err := New(config, fence.Site{Command: []string{"/nonexistent/mariadbd"}, Server: struct{ fence.Server }{}, Folder: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

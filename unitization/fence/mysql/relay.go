@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -41,7 +43,14 @@ func (r *run) drain(ctx context.Context) error {
 		return nil
 	}
 	r.Doing("apply", "")
-	if !l.applies() || !l.usesGTIDs() {
+	hurry := l.delay() > 0 && r.switching(ctx, r.db)
+	if hurry {
+		if err := r.note(func(n *notes) { n.Delay = l.delay() }); err != nil {
+			r.site.Log.Warn("can't note master_delay, so set it again after the switchover", "seconds", l.delay(), "error", err)
+		}
+		l["SQL_Delay"] = "0"
+	}
+	if !l.applies() || !l.usesGTIDs() || hurry {
 		return r.salvage(ctx, l)
 	}
 	received, err := parsePosition(l["Gtid_IO_Pos"])
@@ -57,7 +66,7 @@ func (r *run) drain(ctx context.Context) error {
 var errNumberUsed = errors.New("the member has used a sequence number of its source")
 
 // salvage applies the relay log of a replica whose two threads are stopped, as after a restart. With GTIDs, START SLAVE would delete that
-// log. So salvage finds the first transaction that is missing, and lets the server go on from there without GTIDs.
+// log. So salvage finds the first transaction that is missing, and lets the server go on from there without GTIDs, and with the delay of l.
 func (r *run) salvage(ctx context.Context, l link) error {
 	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
 		return err
@@ -102,7 +111,8 @@ func (r *run) salvage(ctx context.Context, l link) error {
 			"the member fetches it again when it follows an open primary")
 	}
 	if first != nil {
-		err := r.db.exec(ctx, "CHANGE MASTER TO master_use_gtid = no, relay_log_file = ?, relay_log_pos = ?", filepath.Base(first.file), first.offset)
+		err := r.db.exec(ctx, "CHANGE MASTER TO master_use_gtid = no, relay_log_file = ?, relay_log_pos = ?, master_delay = ?",
+			filepath.Base(first.file), first.offset, l.delay())
 		if err == nil {
 			err = r.startReplication(ctx, "START SLAVE SQL_THREAD")
 		}
@@ -128,6 +138,7 @@ func (r *run) startReplication(ctx context.Context, statement string) error {
 	if err := r.stopWaiting(ctx); err != nil {
 		return err
 	}
+	defer r.progress.Store(nil) // the driver skips nothing, and has just looked
 	return r.db.exec(ctx, statement)
 }
 
@@ -141,7 +152,11 @@ func (r *run) stopWaiting(ctx context.Context) error {
 
 // await returns when the replica has applied a position. It fails if a thread that it needs has stopped.
 func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
-	for {
+	part := "apply"
+	if fromSource {
+		part = "fetch"
+	}
+	for shown := time.Now(); ; {
 		var result int
 		if err := r.db.QueryRowContext(ctx, "SELECT MASTER_GTID_WAIT(?, 0.1)", goal.String()).Scan(&result); err != nil {
 			return fmt.Errorf("wait for the position %s: %w", goal, err)
@@ -153,6 +168,10 @@ func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
 		if err != nil {
 			return err
 		}
+		if time.Since(shown) > time.Second {
+			r.Doing(part, fmt.Sprintf("at %s of %s", l["Gtid_Slave_Pos"], goal))
+			shown = time.Now()
+		}
 		if l.applyError() == errOutOfOrder {
 			return fmt.Errorf("%w: %w", errNumberUsed, l.failure())
 		}
@@ -162,8 +181,8 @@ func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
 	}
 }
 
-// replicateFrom makes a member with an applied relay log copy from a source. acknowledge turns the replica's half of semi-sync on. If until
-// is not nil, replication stops there.
+// replicateFrom makes a member with an applied relay log copy from a source. acknowledge is for a follower: it turns the replica's half of
+// semi-sync on, and restores a suspended delay. If until is not nil, replication stops there.
 func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool, until position) error {
 	host, portText, err := net.SplitHostPort(source.Address)
 	if err != nil {
@@ -203,13 +222,26 @@ func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool, 
 		return err
 	}
 	change := "CHANGE MASTER TO master_host = ?, master_port = ?, master_user = ?, master_password = ?, master_use_gtid = slave_pos, " +
-		"master_connect_retry = 1, master_heartbeat_period = 1"
-	args := []any{host, port, r.config.User, password}
+		"master_connect_retry = 1, master_heartbeat_period = 1, master_delay = ?"
+	n, err := r.notes()
+	if err != nil {
+		return err
+	}
+	delay := 0
+	if acknowledge {
+		delay = cmp.Or(own.link.delay(), n.Delay)
+	}
+	args := []any{host, port, r.config.User, password, delay}
 	if r.config.CAFile != "" {
 		change, args = change+", master_ssl = 1, master_ssl_verify_server_cert = 1, master_ssl_ca = ?", append(args, r.config.CAFile)
 	}
 	if _, err := r.db.ExecContext(ctx, change, args...); err != nil {
 		return fmt.Errorf("change the source to member %s: %w", source.Name, withoutStatement(err))
+	}
+	if acknowledge {
+		if err := r.note(func(n *notes) { n.Delay = 0 }); err != nil {
+			return err
+		}
 	}
 	if until != nil {
 		return r.startReplication(ctx, fmt.Sprintf("START SLAVE UNTIL master_gtid_pos = '%s'", until))

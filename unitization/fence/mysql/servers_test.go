@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -162,6 +163,7 @@ func TestPlantedRule11(t *testing.T) {
 		g.faults = []string{"startOpen"}
 		g.Must(g.Node("a").Restart(t.Context()))
 		g.Expect("a", true)
+		g.sql("a", "SET GLOBAL init_connect = ''") // as an administrator does who admits readers
 		g.write("a", 1)
 	})
 }
@@ -397,9 +399,15 @@ func TestInspectNamesEachMistake(t *testing.T) {
 	asynchronous.Acknowledgements = 0
 	g.expectEvidence("a", asynchronous, map[string]string{"replication": "Red The Store is Asynchronous"})
 
+	// Some mistakes show in a second check.
+	also := map[string]map[string]string{
+		`Red "boss@%"`: {"filters": "Yellow sql_log_bin"}, `Red "app.e"`: {"events": "Red lacks the privileges"}, `Yellow "app.plain"`: {"unlogged": "Yellow can't roll back"},
+	}
 	for _, c := range []struct{ member, do, undo, check, want string }{
 		{"a", "REVOKE RELOAD, BINLOG ADMIN ON *.* FROM pentad", "GRANT RELOAD, BINLOG ADMIN ON *.* TO pentad", "privileges", "Red BINLOG ADMIN, RELOAD on *.*"},
 		{"a", "REVOKE UPDATE ON pentad.token FROM pentad", "GRANT UPDATE ON pentad.token TO pentad", "privileges", "Red UPDATE on pentad.token"},
+		{"a", "CREATE USER boss; GRANT SUPER ON *.* TO boss", "DROP USER boss", "filters", `Yellow "boss@%" can set sql_log_bin`},
+		{"a", "CREATE USER boss; GRANT BINLOG ADMIN ON *.* TO boss", "DROP USER boss", "filters", `Yellow "boss@%" can set sql_log_bin`},
 		{"a", "CREATE USER boss; GRANT ALL ON *.* TO boss", "DROP USER boss", "fence", `Red "boss@%"`},
 		{"a", "CREATE USER boss ACCOUNT LOCK; GRANT ALL ON *.* TO boss", "DROP USER boss", "fence", "Green Only"},
 		{"a", "CREATE USER boss@localhost; GRANT ALL ON *.* TO boss@localhost", "DROP USER boss@localhost", "fence", `Yellow "boss@localhost"`},
@@ -420,11 +428,13 @@ func TestInspectNamesEachMistake(t *testing.T) {
 		{"b", "SET GLOBAL gtid_strict_mode = 0", "SET GLOBAL gtid_strict_mode = 1", "errant", "Red gtid_strict_mode"},
 		{"a", "SET GLOBAL replicate_do_db = 'app'", "SET GLOBAL replicate_do_db = ''", "filters", "Red replicate_do_db"},
 		{"a", "SET GLOBAL slave_exec_mode = IDEMPOTENT", "SET GLOBAL slave_exec_mode = STRICT", "filters", "Red slave_exec_mode"},
-		{"b", "STOP SLAVE; CHANGE MASTER TO master_delay = 60; START SLAVE", "STOP SLAVE; CHANGE MASTER TO master_delay = 0; START SLAVE", "settings", "Red 60 seconds"},
+		{"b", "STOP SLAVE; CHANGE MASTER TO master_delay = 60; START SLAVE", "STOP SLAVE; CHANGE MASTER TO master_delay = 0; START SLAVE", "conflicts", "Red 60 seconds"},
 		{"a", "CREATE TABLE app.plain (id INT) ENGINE = MyISAM", "DROP TABLE app.plain", "settings", `Yellow "app.plain"`},
 	} {
 		g.sql(c.member, "SET sql_log_bin = 0;"+c.do)
-		g.expectChecks(c.member, order, map[string]string{c.check: c.want})
+		want := map[string]string{c.check: c.want}
+		maps.Copy(want, also[c.want])
+		g.expectChecks(c.member, order, want)
 		if c.undo != "" {
 			g.sql(c.member, "SET sql_log_bin = 0;"+c.undo)
 		} else { // the order in force corrects it

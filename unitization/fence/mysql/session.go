@@ -18,8 +18,10 @@ const maxPassword = 96
 
 // The numbers of the server's errors that the driver handles.
 const (
+	errFull         = 1040 // too many connections
 	errNoSuchThread = 1094
 	errNoSuchTable  = 1146
+	errLockWait     = 1205
 	errSourceLog    = 1236 // the source can't send its binlog from the replica's position
 	errOutOfOrder   = 1950 // gtid_strict_mode refuses a sequence number that the binlog has reached already
 )
@@ -28,8 +30,18 @@ func (d *Driver) password() (string, error) {
 	return family.Password(d.config.PasswordFile, maxPassword)
 }
 
-// local connects to the member's own server.
+// local connects to the member's own server. If the server has no room, it uses a spare connection.
 func (d *Driver) local(ctx context.Context, schema string) (*session, error) {
+	s, err := d.dialLocal(ctx, schema)
+	if isError(err, errFull) {
+		if spare := d.borrow(ctx, schema); spare != nil {
+			return spare, nil
+		}
+	}
+	return s, err
+}
+
+func (d *Driver) dialLocal(ctx context.Context, schema string) (*session, error) {
 	c := gomysql.NewConfig()
 	c.Net, c.Addr, c.DBName = "unix", d.config.Socket, schema
 	return d.open(ctx, c)
@@ -57,13 +69,13 @@ func (d *Driver) open(ctx context.Context, c *gomysql.Config) (_ *session, err e
 	} else if err != nil {
 		return nil, err
 	}
-	return &session{s}, nil
+	return &session{Session: s}, nil
 }
 
 // final reports whether another attempt to connect would fail in the same way, because the server has refused the account.
 func final(err error) bool {
 	var server *gomysql.MySQLError
-	return errors.As(err, &server) || errors.Is(err, errSetting) || errors.Is(err, errOracle)
+	return errors.As(err, &server) && server.Number != errFull || errors.Is(err, errSetting) || errors.Is(err, errOracle)
 }
 
 // peer is the answer of another member.

@@ -63,6 +63,9 @@ func (r *run) shut(ctx context.Context, haltWaiting bool) error {
 		if err := r.close(ctx, haltWaiting); err != nil {
 			return err
 		}
+	} else {
+		r.makeRoom(ctx)
+		r.logEvents("stop the event scheduler", r.stopScheduler(ctx))
 	}
 	return r.stopWaiting(ctx)
 }
@@ -126,6 +129,8 @@ func (r *run) closeAndDrain(ctx context.Context) (view, originNote, error) {
 	own, err := r.db.look(ctx)
 	if err == nil && own.open {
 		err = r.shut(ctx, false)
+	} else if err == nil {
+		r.makeRoom(ctx)
 	}
 	if err == nil {
 		err = r.abandonCopy(ctx)
@@ -204,8 +209,11 @@ func (r *run) openMember(ctx context.Context) error {
 		fork = strings.TrimPrefix(own.at().String()+","+mark, ",")
 	}
 	var synced bool
-	if err := r.db.QueryRowContext(ctx, "SELECT @@sync_binlog = 1").Scan(&synced); err != nil {
+	if err := r.db.QueryRowContext(ctx, "SELECT @@sync_binlog = 1 AND "+flushesCommits).Scan(&synced); err != nil {
 		return err
+	}
+	if own.find(token) < 0 {
+		r.logEvents("take over the events", r.inheritEvents(ctx, before.Events))
 	}
 	r.Doing("open", "")
 	if err := r.setWaiting(ctx, before); err != nil {
@@ -215,6 +223,7 @@ func (r *run) openMember(ctx context.Context) error {
 		n.Primary = &primaryNote{
 			Token: max(token, own.token()), Synchronous: r.Acknowledgements > 0, Others: r.Others(), Lineage: own.lineage, BinlogIndex: own.binlogIndex,
 			Binlog: noteBinlog(r.config.DataDir, own), Unsynced: !synced && r.Acknowledgements == 0,
+			ReopenedTorn: n.Primary != nil && (n.Primary.Torn || n.Primary.ReopenedTorn),
 		}
 		n.Origin = originNote{Errant: origin.Errant}
 	})
@@ -233,11 +242,17 @@ func (r *run) openMember(ctx context.Context) error {
 			return err
 		}
 	}
+	r.stopWatching()
+	if err := r.serve(ctx); err != nil {
+		return err
+	}
 	r.startedClosed.Store(false)
+	r.opened.Store(true)
 	if err := r.db.exec(ctx, "SET GLOBAL read_only = 0"); err != nil {
 		return err
 	}
 	r.keepReserve()
+	r.logEvents("start the event scheduler", r.resumeScheduler(ctx))
 	if errant {
 		if err := r.acceptErrant(ctx, own); err != nil {
 			return err
@@ -267,7 +282,7 @@ func (r *run) takeOver(ctx context.Context, before notes) error {
 	if err != nil {
 		return err
 	}
-	if before.Primary != nil && r.startedClosed.Load() && !r.faults.skipReclaim.Active() {
+	if before.Primary != nil && !r.opened.Load() && !r.faults.skipReclaim.Active() {
 		if err = r.reclaim(ctx, own); err != nil {
 			return err
 		}
