@@ -3,7 +3,6 @@
 package postgres_test
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -64,11 +63,7 @@ func TestAnExistingDatabaseIsAdoptedAsTheDocsSay(t *testing.T) {
 	w := g.idle(t)
 	old := map[string]*conformance.Server{}
 	for _, node := range w.Nodes {
-		server := &conformance.Server{Command: node.Command, Log: node.Server.Log}
-		server.Prepare = func(context.Context) (fence.Launch, error) { return fence.Launch{Halt: syscall.SIGQUIT}, nil }
-		w.Must(server.Start(t.Context()))
-		t.Cleanup(func() { _ = server.Halt(context.Background()) })
-		old[node.Name] = server
+		old[node.Name] = w.startByHand(node.Server.Log, node.Command...)
 	}
 	w.sql("a", "DROP SCHEMA pentad CASCADE", "DROP OWNED BY pentad", "DROP ROLE pentad")
 	stop := w.Load()

@@ -60,17 +60,23 @@ type group struct {
 
 func create(t testing.TB, acknowledgements int, names ...string) *group {
 	t.Helper()
+	return createWith(t, local.Options{Members: names, Acknowledgements: acknowledgements})
+}
+
+func createWith(t testing.TB, options local.Options) *group {
+	t.Helper()
 	_, missing := local.Find()
 	suite.Need(t, missing)
 	from, err := template()
 	if err != nil {
 		t.Fatal(err)
 	}
-	created, err := from.Create(local.Options{Dir: t.TempDir(), Members: names, Acknowledgements: acknowledgements})
+	options.Dir = t.TempDir()
+	created, err := from.Create(options)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &group{Group: created, acknowledgements: acknowledgements}
+	return &group{Group: created, acknowledgements: options.Acknowledgements}
 }
 
 func (g *group) describe() conformance.Group {
@@ -116,7 +122,7 @@ func (c client) Close() { _ = c.conn.Close(context.Background()) }
 func TestConformance(t *testing.T) {
 	conformance.Run(t, conformance.Subject{
 		Create: func(t *testing.T, acknowledgements int) conformance.Group {
-			return create(t, acknowledgements, "hz-a", "sh-a", "sz-a").describe()
+			return createWith(t, local.Options{Members: []string{"hz-a", "sh-a", "sz-a"}, Acknowledgements: acknowledgements, Archive: acknowledgements == 0}).describe()
 		},
 		HaltInSteps: suite.Soak(),
 	})

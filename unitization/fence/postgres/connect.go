@@ -16,7 +16,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -61,10 +60,7 @@ func (d *Driver) writePassfile() error {
 	}
 	escape := strings.NewReplacer(`\`, `\\`, `:`, `\:`).Replace
 	content := "*:*:*:" + escape(d.config.role()) + ":" + escape(password) + "\n"
-	if old, err := os.ReadFile(d.passfile()); err == nil && string(old) == content {
-		return nil
-	}
-	return process.ReplaceFile(d.passfile(), []byte(content), 0o600)
+	return writeIfChanged(d.passfile(), content)
 }
 
 // conninfo returns libpq's connection string for another member. The keepalives end a connection to a member that has vanished. Only

@@ -28,6 +28,9 @@ type Driver struct {
 	faults  faults
 
 	unlogged unloggedMeter
+	// repairs runs repairArchive. loaded is archiver.Loaded at the last reading of restore_command.
+	repairs background
+	loaded  atomic.Int64
 	// fencing is set while Fence restarts an open primary.
 	fencing atomic.Bool
 	// editing is held while postgresql.auto.conf changes, and tending while slots do. Inspect may change both beside a step.
@@ -88,7 +91,10 @@ func New(config Config, site fence.Site) (*Driver, error) {
 }
 
 // Close implements fence.Database.
-func (d *Driver) Close() { d.pool.close() }
+func (d *Driver) Close() {
+	d.repairs.stop()
+	d.pool.close()
+}
 
 // endOfLog is the end of a server's WAL, as an SQL expression. For a standby, that is the end of what it has replayed.
 const endOfLog = `CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END`

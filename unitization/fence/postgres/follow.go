@@ -18,6 +18,14 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 	if !found || target.Name == step.Self {
 		return fmt.Errorf("the order names %q as the primary, which is no other member of the store", step.Order.Member)
 	}
+	if opens(step.Order) {
+		d.repairs.stop()
+		err := errors.Join(d.noteGap("the member lost its role before it had searched the archive"),
+			d.notes.change(func(n *notes) { n.Primary = tenure{target.Name, step.Order.Token} }))
+		if err != nil { // a full disk must not keep the member open
+			d.site.Log.Warn("can't record the new primary", "error", err)
+		}
+	}
 	err := d.replicate(ctx, step, target, func(_, source *survey) error {
 		if token := step.Order.Token; !source.open || token > 0 && !source.hasToken(token) {
 			return fmt.Errorf("it is not open under the token %d yet", token)
@@ -29,6 +37,11 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 	}
 	d.keepReserve()
 	return d.settle(ctx, step, target)
+}
+
+// opens reports whether an order makes its target the primary.
+func opens(order fence.Order) bool {
+	return order.Action == fence.Open || order.Action == fence.Unfence
 }
 
 // approval returns an error unless the source's data may replace the member's. own is nil if the member has no usable data.
@@ -128,15 +141,36 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	if err != nil {
 		return err
 	}
-	if own.diverged = !r.follows; own.diverged || own.end < source.oldest && !own.restores {
+	behind, archived := own.end < source.oldest, false
+	if r.follows && behind {
+		// The member's next record may end in the following segment.
+		next := own.end + own.segmentSize
+		if archived, err = d.fetch(ctx, source.fileOf(own.end), nil); archived && next < source.oldest {
+			archived, err = d.fetch(ctx, source.fileOf(next), nil)
+		}
+		if err != nil {
+			d.site.Log.Warn("the archive doesn't answer, so the member needs a copy", "error", err)
+		}
+	}
+	if own.diverged = !r.follows; own.diverged || behind && !archived {
 		return d.rejoin(ctx, step, own, source, r, approve)
 	}
 	if err := d.reportLoss(ctx, step, own, source, own.end); err != nil {
 		return err
 	}
 	step.Doing("connect", from.Name)
-	if err := d.notes.change(func(n *notes) { n.Wrote = false }); err != nil {
+	if err := d.notes.change(func(n *notes) { n.Wrote, n.Replaced = false, false }); err != nil {
 		return err
+	}
+	if !configured && step.Order.Token > 0 { // the server fetches no history file that it has, not even in place of a wrong one
+		if err := d.dropTimelinesAfter(own.timeline()); err != nil {
+			return err
+		}
+	}
+	if archived {
+		if err := d.admitArchive(&source.wal, source.open); err != nil {
+			return err
+		}
 	}
 	if err := d.set(ctx, primaryConninfo, conninfo); err != nil {
 		return err
@@ -170,9 +204,15 @@ func (d *Driver) streamsFrom(ctx context.Context, from fence.Member) (streams bo
 
 func (d *Driver) awaitStream(ctx context.Context, step fence.Step, from fence.Member) error {
 	began := time.Now()
+	var last fence.Position
 	return poll(ctx, func() (bool, error) {
 		streams, err := d.streamsFrom(ctx, from)
 		if err == nil && !streams {
+			// A member that replays from the archive connects only afterwards.
+			if _, at, err := d.Status(ctx); err == nil && at != last {
+				last, began = at, time.Now()
+				step.Doing("connect", from.Name+", at "+lsn(at.Index).String())
+			}
 			err = d.unblock(ctx, step)
 		}
 		if err == nil && !streams && time.Since(began) > streamLimit {

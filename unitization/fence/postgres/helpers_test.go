@@ -6,8 +6,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -140,4 +143,50 @@ func readFile(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(content)
+}
+
+// configure appends lines to the postgresql.conf of the named members, or of all.
+func (g *group) configure(t *testing.T, lines string, names ...string) *group {
+	for _, m := range g.Members {
+		if path := filepath.Join(m.Config.DataDir, "postgresql.conf"); len(names) == 0 || slices.Contains(names, m.Name) {
+			writeFile(t, path, readFile(t, path)+lines+"\n")
+		}
+	}
+	return g
+}
+
+// version returns the major version of the servers.
+func (g *group) version(t *testing.T) int {
+	version, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(g.Members[0].Config.DataDir, "PG_VERSION"))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return version
+}
+
+func opened(member string, token uint64) fence.Order {
+	return fence.Order{Action: fence.Open, Member: member, Token: token}
+}
+
+// startByHand starts a server without a driver.
+func (w world) startByHand(log string, command ...string) *conformance.Server {
+	server := &conformance.Server{Command: command, Log: log}
+	server.Prepare = func(context.Context) (fence.Launch, error) { return fence.Launch{Halt: syscall.SIGQUIT}, nil }
+	w.Must(server.Start(w.t.Context()))
+	w.t.Cleanup(func() { _ = server.Halt(context.Background()) })
+	return server
+}
+
+func (w world) halt(member string) { w.Must(w.Node(member).Server.Halt(w.t.Context())) }
+
+// expectLoss checks a member's last report. uncounted is a part of the reason, or empty for an exact count.
+func (w world) expectLoss(member string, transactions uint64, uncounted string) {
+	w.t.Helper()
+	losses := w.Node(member).Losses()
+	if len(losses) == 0 {
+		w.t.Fatalf("%s has reported no loss", member)
+	}
+	if got := losses[len(losses)-1]; got.Transactions != transactions || (got.Uncounted == "") != (uncounted == "") || !strings.Contains(got.Uncounted, uncounted) {
+		w.t.Errorf("%s reports %+v, want %d transactions and the reason %q", member, got, transactions, uncounted)
+	}
 }

@@ -173,12 +173,16 @@ func relate(own, source *wal, compare func(from, to lsn) comparison) relation {
 	return r
 }
 
-// incomplete returns why the WAL of a former primary can't be all that it wrote, or an empty string. opened is the token of its last promotion.
-func incomplete(own, source *wal, fork lsn, opened uint64) string {
+// incomplete returns why the WAL of a former primary can't be all that it wrote, or an empty string.
+func incomplete(own, source *wal, fork lsn, noted notes) string {
 	last := len(own.spans) - 1
 	switch {
-	case own.token() > opened && opened > 0:
+	case noted.Replaced:
+		return "a backup has replaced the data directory before its WAL was compared with the new primary's"
+	case noted.overtaken(own):
 		return "the member has replayed WAL of a later primary before the two were compared"
+	case own.timeline() < noted.Timeline:
+		return fmt.Sprintf("the member has written on timeline %d, but its WAL ends on timeline %d, so its data directory is an older copy", noted.Timeline, own.timeline())
 	// No standby gets more of a timeline than its primary has flushed.
 	case fork == own.end && last < len(source.spans) && own.spans[last] == source.spans[last] && source.endOf(last) > own.end:
 		return fmt.Sprintf("the member's WAL ends at %s, before WAL that the new primary has from it, so its data directory is an older copy", own.end)

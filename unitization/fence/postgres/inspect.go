@@ -90,7 +90,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	uses, errUnlogged := d.unlogged.measure(d.data)
 	add(checkConflicts(f), checkConnections(f.Connections, d.config.role()), checkUnlogged(f, uses, errUnlogged))
 	if task.Self == "" {
-		add(d.inspectSlots(ctx, task, f))
+		add(d.inspectSlots(ctx, task, f), d.inspectArchive(ctx, task, f.Open))
 		return evidence
 	}
 
@@ -102,7 +102,8 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	for i, member := range others {
 		peers.Go(func() { refusals[i] = d.admits(ctx, member) })
 	}
-	var slots fence.Check
+	var slots, archive fence.Check
+	peers.Go(func() { archive = d.inspectArchive(ctx, task, f.Open) })
 	peers.Go(func() { slots = d.inspectSlots(ctx, task, f) })
 	var behind lag
 	if primary, named := task.Target(); named && !f.Open && task.Action() == fence.Follow {
@@ -111,7 +112,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		add(checkLag(primary, behind))
 	}
 	peers.Wait()
-	add(checkRole(f, task, behind.err == nil), checkReplication(f, task, d.standbyNames(task)), checkMembers(others, refusals), slots)
+	add(checkRole(f, task, behind.err == nil), checkReplication(f, task, d.standbyNames(task)), checkMembers(others, refusals), slots, archive)
 	return evidence
 }
 

@@ -30,12 +30,7 @@ func agreed(settings map[string]string) map[string]string {
 
 // requiredLimits returns name=value for each limit that the WAL requires. With onlyLower, it leaves out those that the configuration reaches.
 func (d *Driver) requiredLimits(ctx context.Context, onlyLower bool) ([]string, error) {
-	// Their places in pg_control depend on the version.
-	recorded := map[string]int{}
-	err := run(d.program(ctx, "pg_controldata", "--pgdata", string(d.data)), nil, func(line string) {
-		label, value, _ := strings.Cut(line, ":")
-		recorded[label], _ = strconv.Atoi(strings.TrimSpace(value)) // most lines have no number
-	}, nil)
+	recorded, err := d.controlData(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +49,7 @@ func (d *Driver) requiredLimits(ctx context.Context, onlyLower bool) ([]string, 
 	asked.Wait()
 	var required []string
 	for i, limit := range limits {
-		if value := recorded[limit.label]; configured[i] < value {
+		if value, _ := strconv.Atoi(recorded[limit.label]); configured[i] < value {
 			required = append(required, fmt.Sprintf("%s=%d", limit.name, value))
 		}
 	}

@@ -25,7 +25,8 @@ const (
 // reportLoss reports what the member has after the fork (rule 13 of stores). An old primary reports even if it has lost nothing.
 func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *survey, fork lsn) error {
 	noted := d.notes.read()
-	if fork >= own.end && (!noted.Wrote || step.Order.Token == 0) {
+	wasPrimary := (noted.Wrote || noted.Replaced) && step.Order.Token > 0
+	if fork >= own.end && !wasPrimary {
 		return nil
 	}
 	loss := fence.Loss{Token: own.token(), Bytes: uint64(own.end - fork)}
@@ -55,8 +56,8 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *s
 			d.site.Log.Warn("can't save the WAL of the lost transactions", "error", err)
 		}
 	}
-	if noted.Wrote && step.Order.Token > 0 {
-		if why := incomplete(&own.wal, &source.wal, fork, noted.Opened.Token); why != "" {
+	if wasPrimary {
+		if why := incomplete(&own.wal, &source.wal, fork, noted); why != "" {
 			loss.Token, loss.Uncounted = noted.Opened.Token, why
 		}
 	}
@@ -66,7 +67,7 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *s
 // reportEmptied reports an unknown loss if the member was a primary, and its data directory is empty now.
 func (d *Driver) reportEmptied(step fence.Step) error {
 	noted := d.notes.read()
-	if !noted.Wrote || noted.Damaged || step.Order.Token == 0 { // the loss is reported before a rewind or a copy damages the directory
+	if !noted.Wrote && !noted.Replaced || noted.Damaged || step.Order.Token == 0 { // the loss is reported before a rewind or a copy damages the directory
 		return nil
 	}
 	return recordLoss(step, fence.Loss{Token: noted.Opened.Token, Uncounted: "the data directory was emptied before its WAL was compared with the new primary's"})

@@ -21,14 +21,38 @@ type notes struct {
 	Wrote bool `json:"wrote"`
 	// Opened is written before each promotion (rule 24 of stores).
 	Opened promotion `json:"opened,omitzero"`
+	// Timeline is the last timeline that the member has begun.
+	Timeline uint32 `json:"timeline,omitempty"`
 	// Damaged says that a rewind or a copy has begun to change the data folder, and has not ended. Only a new copy repairs that.
 	Damaged bool `json:"damaged,omitempty"`
 	// Rewound is the address of the source of a rewind, until the server first answers. Before that, it can't follow any other member.
 	Rewound string `json:"rewound,omitempty"`
+	// Rebuilt says that the driver has rewound or copied the member, and that the server has not answered since.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 	// Raised lists the limits that the server has on its command line because its configuration is lower, for people.
 	Raised string `json:"raised,omitempty"`
 	// Unlogged is set while the driver keeps the files of unlogged tables.
 	Unlogged keptUnlogged `json:"unlogged,omitzero"`
+	// FromBackup says that an operator has restored a backup into the data directory, and that the server has not answered since.
+	FromBackup bool `json:"fromBackup,omitempty"`
+	// Replaced says that this backup has replaced the data of a former primary, and that the unknown loss is not reported yet.
+	Replaced bool `json:"replaced,omitempty"`
+	// Primary is the last primary that the member knows of.
+	Primary tenure `json:"primary,omitzero"`
+	// Unverified is the place before which the archive may lack segments, or 0. Offering is set while the driver handles the last of them.
+	Unverified lsn  `json:"unverified,string,omitempty"`
+	Offering   bool `json:"offering,omitempty"`
+}
+
+// overtaken reports whether a former primary has WAL of a later one, although the driver has not attached it to any.
+func (n notes) overtaken(own *wal) bool {
+	return n.Wrote && n.Opened.PID != 0 && own.token() > n.Opened.Token
+}
+
+// tenure names a primary and its token.
+type tenure struct {
+	Member string `json:"member"`
+	Token  uint64 `json:"token,string"`
 }
 
 // keptUnlogged names the shutdown checkpoint that the kept files belong to. Restoring says that Open has begun to put them back.

@@ -45,6 +45,7 @@ func (d *Driver) arguments() []string {
 		"-c", "data_directory=" + string(d.data),
 		"-c", "hot_standby=on",
 		"-c", "recovery_target_timeline=latest",
+		"-c", "restore_command=" + d.restoreCommand(),
 		// A target that is left from a restore would pause or promote the member.
 		"-c", "recovery_target=", "-c", "recovery_target_lsn=", "-c", "recovery_target_name=", "-c", "recovery_target_time=", "-c", "recovery_target_xid=",
 		"-c", fmt.Sprintf("wal_retrieve_retry_interval=%dms", retryInterval.Milliseconds()),
@@ -69,14 +70,17 @@ func (d *Driver) prepare(ctx context.Context) error {
 		return err
 	}
 	// A copy that has not been started yet has the control file of a primary, but it has one of these files too.
-	recovers := slices.ContainsFunc([]string{standbySignal, "recovery.signal", backupLabel}, d.data.has)
-	wrote := !found.standby() && (!recovers || d.notes.read().Wrote)
+	backup, recovers := d.data.has(backupLabel), slices.ContainsFunc([]string{standbySignal, "recovery.signal"}, d.data.has)
+	wrote := !found.standby() && !backup && (!recovers || d.notes.read().Wrote)
 	// The notes come first: after arming, the folder no longer shows that it belonged to a primary.
 	err = d.notes.change(func(n *notes) {
 		if n.System == 0 {
 			n.System, n.WasPrimary = found.system, wrote
 		}
 		n.Wrote = n.Wrote || wrote
+		if backup && !n.Rebuilt {
+			n.FromBackup, n.Replaced, n.Wrote = true, n.Replaced || n.Wrote, false
+		}
 	})
 	if err == nil && wrote { // a primary may have an old primary_conninfo, and must not copy from there
 		err = d.data.set(primaryConninfo, "")
@@ -93,9 +97,12 @@ func (d *Driver) prepareRun(ctx context.Context) (args []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := d.prepareArchive(ctx, found); err != nil {
+		return nil, err
+	}
 	wrote := d.notes.read().Wrote
 	// A fence would have made this member a standby. So no switchover has counted its position since it last wrote.
-	stoppedPrimary := wrote && found.state == stopped && !d.data.has(backupLabel)
+	stoppedPrimary := wrote && found.state == stopped
 	required, err := d.prepareLimits(ctx, stoppedPrimary)
 	if err != nil {
 		return nil, err

@@ -44,6 +44,16 @@ func (d *Driver) program(ctx context.Context, name string, args ...string) *exec
 	return cmd
 }
 
+// controlData returns the values of pg_controldata by their labels. It serves for the fields whose place in pg_control depends on the version.
+func (d *Driver) controlData(ctx context.Context) (map[string]string, error) {
+	recorded := map[string]string{}
+	err := run(d.program(ctx, "pg_controldata", "--pgdata", string(d.data)), nil, func(line string) {
+		label, value, _ := strings.Cut(line, ":")
+		recorded[label] = strings.TrimSpace(value)
+	}, nil)
+	return recorded, err
+}
+
 // syncFlags returns the flags that make pg_rewind and pg_basebackup skip their sync, if the server itself syncs nothing.
 func (d *Driver) syncFlags(ctx context.Context) []string {
 	if value, err := d.configured(ctx, "fsync"); err == nil && value == "off" {

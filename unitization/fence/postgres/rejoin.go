@@ -28,6 +28,8 @@ func (d *Driver) rejoin(ctx context.Context, step fence.Step, own, source *surve
 	why := fmt.Sprintf("this member has %s of WAL from %s on that %s lacks", size(uint64(own.end-r.fork)), r.fork, name)
 	if !own.diverged {
 		why = fmt.Sprintf("%s no longer has the WAL from %s on, because its wal_keep_size is too small", name, own.end)
+	} else if d.notes.read().overtaken(&own.wal) {
+		why = "this former primary has replayed WAL of a later one before the two were compared"
 	}
 	if own.diverged {
 		if err := d.refuseReads(ctx); err != nil {
@@ -120,7 +122,7 @@ func (d *Driver) rebuild(ctx context.Context, step fence.Step, source *survey, r
 		return err
 	}
 	err = d.notes.change(func(n *notes) {
-		if *n = (notes{System: source.system}); rewinds {
+		if *n = (notes{System: source.system, Primary: n.Primary, Rebuilt: true}); rewinds {
 			n.Rewound = from.Address
 		}
 	})

@@ -81,7 +81,7 @@ func TestWritesOfAMemberThatWasPromotedByHandStayUntilAnOrderDiscardsThem(t *tes
 
 	expectError(t, w.Try(t.Context(), "b", standing, nil), "may not replace its data")
 	w.Expect("b", false)
-	w.sql("a", "SELECT pg_switch_wal()")
+	w.sql("a", "SELECT pg_logical_emit_message(true, 'a longer log', repeat('x', 2000000))")
 	catchUp := fence.Order{Action: fence.CatchUp, Member: "b", Token: 10, Position: w.Fence(10, "a")}
 	expectError(t, w.Try(t.Context(), "b", catchUp, nil), "promoted by hand")
 	if ids := w.IDs("b"); len(ids) != 3 || len(w.Node("b").Losses()) > 0 {

@@ -53,6 +53,9 @@ func TestPlantedViolationsDoHarm(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			t.Parallel()
 			g := create(t, h.acknowledgements, h.members...)
+			if h.rule == 7 && g.version(t) >= 16 {
+				t.Skip("from version 16 on, pg_rewind also finds the timeline without a checkpoint")
+			}
 			g.fault = h.rule
 			harm := h.harm(g.start(t), true)
 			if t.Log(harm); harm == "" {

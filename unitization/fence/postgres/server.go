@@ -71,6 +71,7 @@ func (d *Driver) shut(ctx context.Context, step fence.Step) error {
 }
 
 func (d *Driver) stop(ctx context.Context, signal syscall.Signal) error {
+	defer d.repairs.stop()
 	if err := d.site.Server.Stop(ctx, signal); err != nil {
 		return fmt.Errorf("stop the server: %w", err)
 	}
@@ -125,7 +126,7 @@ func (d *Driver) await(ctx context.Context, step fence.Step) (open bool, err err
 	} else if err != nil {
 		return false, err
 	}
-	return open, d.notes.change(func(n *notes) { n.Rewound = "" })
+	return open, d.notes.change(func(n *notes) { n.Rewound, n.Rebuilt, n.FromBackup = "", false, false })
 }
 
 // recoverAlone lets an old primary write a shutdown checkpoint, in a server for a single user that accepts no connections.
@@ -187,9 +188,11 @@ func (d *Driver) set(ctx context.Context, name, want string) error {
 
 // detach stops replication, and waits until the standby has replayed all that it has received. Its position then stands.
 func (d *Driver) detach(ctx context.Context, step fence.Step) error {
-	if err := d.set(ctx, primaryConninfo, ""); err != nil {
+	if err := errors.Join(d.blockArchive(), d.set(ctx, primaryConninfo, "")); err != nil {
 		return err
 	}
+	// restoring is true while a call of restore_command may run that began before the block.
+	began, restoring := time.Now(), true
 	var (
 		event              string
 		receives           bool
@@ -203,11 +206,19 @@ func (d *Driver) detach(ctx context.Context, step fence.Step) error {
 			coalesce(max(wait_event) FILTER (WHERE backend_type = 'startup'), ''),
 			count(*) FILTER (WHERE backend_type = 'walreceiver') > 0, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn() FROM pg_stat_activity`,
 			&open, &paused, &event, &receives, &received, &replayed)
+		restoring = restoring && event == "RestoreCommand"
 		switch {
 		case err != nil:
 			return false, err
 		case open:
 			return false, errors.New("the server was promoted while the step ran")
+		case restoring && time.Since(began) > probeLimit:
+			d.site.Log.Warn("restore_command hangs, so the driver restarts the standby")
+			if err := d.stop(ctx, syscall.SIGQUIT); err != nil {
+				return false, err
+			}
+			restoring = false
+			return false, d.shut(ctx, step)
 		// Without a source, the startup process rests in this event. Version 17 changed the case of some names.
 		case receives || paused || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):
 			return false, d.unblock(ctx, step)

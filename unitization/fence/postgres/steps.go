@@ -128,8 +128,16 @@ func (d *Driver) settle(ctx context.Context, step fence.Step, primary fence.Memb
 	if err := errors.Join(d.forgetUnlogged(), d.useSlot(ctx, step, primary)); err != nil {
 		return err
 	}
-	if action := step.Order.Action; action == fence.Open || action == fence.Unfence {
+	if opens(step.Order) {
 		if err := d.awaitToken(ctx, step); err != nil {
+			return err
+		}
+		// With the token, the member is past the fork, and its own history is the primary's.
+		own, err := d.survey(ctx, self)
+		if err == nil && own.token() >= step.Order.Token {
+			err = d.admitArchive(&own.wal, true)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -156,7 +164,7 @@ func (d *Driver) Promote(ctx context.Context, step fence.Step) (err error) {
 // configurePrimary gives the member the settings of a primary. Under the token 0, it keeps the operator's names of standbys, because some
 // standbys may have no keeper yet.
 func (d *Driver) configurePrimary(ctx context.Context, task fence.Task) error {
-	if err := d.set(ctx, primaryConninfo, ""); err != nil || task.Order.Token == 0 {
+	if err := errors.Join(d.blockArchive(), d.set(ctx, primaryConninfo, "")); err != nil || task.Order.Token == 0 {
 		return err
 	}
 	if err := d.configureSlots(ctx, task); err != nil {
@@ -187,17 +195,24 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	} else if err != nil {
 		return err
 	}
-	if !open {
-		step.Doing("promote", "")
-	}
 	if err := d.configurePrimary(ctx, step.Task); err != nil {
 		return err
+	}
+	if !open {
+		if err := d.takeOverArchive(ctx, step); err != nil {
+			return err
+		}
+		step.Doing("promote", "")
 	}
 	if err := d.dropOverrides(ctx); err != nil {
 		return err
 	}
 	lock, _ := d.data.lockFile()
-	if err := d.notes.change(func(n *notes) { n.Wrote, n.Opened = true, promotion{step.Order.Token, pid, lock.started} }); err != nil {
+	err = d.notes.change(func(n *notes) {
+		n.Wrote, n.Replaced = true, false
+		n.Opened, n.Primary = promotion{step.Order.Token, pid, lock.started}, tenure{step.Self, step.Order.Token}
+	})
+	if err != nil {
 		return err
 	}
 	if d.site.Server.PID() != pid {
@@ -245,6 +260,9 @@ func (d *Driver) writeToken(ctx context.Context, step fence.Step) error {
 	token := step.Order.Token
 	var timeline uint32
 	if err := d.ask(ctx, `SELECT ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint`, &timeline); err != nil {
+		return err
+	}
+	if err := d.notes.change(func(n *notes) { n.Timeline = timeline }); err != nil {
 		return err
 	}
 	var confirmed bool

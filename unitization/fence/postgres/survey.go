@@ -25,13 +25,12 @@ type survey struct {
 	version string
 	// checkpointed is the timeline of the last checkpoint.
 	checkpointed uint32
-	// restores says that the member has a restore_command.
-	restores bool
 	// diverged says that the member has WAL that its source lacks. It is set only for the driver's own member.
 	diverged bool
 }
 
 // survey reads the state of a member. It takes the timeline from the newest segment, because SQL doesn't show the timeline that a standby replays.
+// Rule 30 of stores keeps the segments of other timelines away.
 func (d *Driver) survey(ctx context.Context, member fence.Member) (*survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*peerLimit)
 	defer cancel()
@@ -47,9 +46,9 @@ func (d *Driver) survey(ctx context.Context, member fence.Member) (*survey, erro
 		}
 		var system, segmentSize int64
 		err = conn.QueryRow(ctx, `SELECT NOT pg_is_in_recovery(), `+endOfLog+`, system_identifier, bytes_per_wal_segment, timeline_id,
-			(current_setting('server_version_num')::int / 10000)::text, current_setting('restore_command') <> ''
+			(current_setting('server_version_num')::int / 10000)::text
 			FROM pg_control_system(), pg_control_init(), pg_control_checkpoint()`,
-		).Scan(&s.open, &s.end, &system, &segmentSize, &s.checkpointed, &s.version, &s.restores)
+		).Scan(&s.open, &s.end, &system, &segmentSize, &s.checkpointed, &s.version)
 		if err != nil {
 			return err
 		}
@@ -66,7 +65,7 @@ func (d *Driver) survey(ctx context.Context, member fence.Member) (*survey, erro
 			return errors.New("the names or the size of its WAL segments are wrong")
 		}
 		s.oldest = lsn(segment>>32<<32) + lsn(uint32(segment))*s.segmentSize
-		history, err := readWALFile(ctx, conn, fmt.Sprintf("%08X.history", timeline), 0, maxHistory)
+		history, err := readWALFile(ctx, conn, historyName(uint32(timeline)), 0, maxHistory)
 		if err == nil {
 			s.spans, err = parseHistory(uint32(timeline), string(history))
 		}
@@ -124,6 +123,10 @@ func (d *Driver) relate(ctx context.Context, own, source *survey) (relation, err
 	if r.fork > sample && d.notes.read().Wrote && compare(max(r.fork-sample, own.segmentStart(r.fork-1)), r.fork) == different {
 		errs = append(errs, fmt.Errorf("this member and %s have both written on one timeline, so the lost transactions can't be told apart: "+
 			"save what you need, stop this keeper, and empty %s for a new copy", source.member.Name, d.data))
+	}
+	// A former primary that was started by hand may have replayed its successor's WAL over its own writes. Only a copy repairs that.
+	if d.notes.read().overtaken(&own.wal) {
+		r.follows, r.twins = false, true
 	}
 	return r, errors.Join(errs...)
 }
