@@ -107,6 +107,8 @@ func describeLoss(l answers.StoreLoss) string {
 		text = "unknown: " + l.Uncounted
 	case l.Uncounted != "":
 		text = fmt.Sprintf("unknown, at least %d transactions: %s", l.Transactions, l.Uncounted)
+	case !l.Exact():
+		return "unknown: the Switchover's status records no loss, but the present findings of " + l.Member + " have no proof of that"
 	case l.Transactions == 0:
 		return "nothing, as " + l.Member + " has checked"
 	case l.Transactions == 1:

@@ -80,7 +80,8 @@ func TestTheListOfStoresNamesTheFirstRedCheck(t *testing.T) {
 
 func TestALossIsCountedEstimatedOrUnknown(t *testing.T) {
 	for want, m := range map[string]answers.StoreMove{
-		"lost: nothing, as hz-a has checked":                            {Loss: &answers.StoreLoss{Member: "hz-a"}},
+		"lost: nothing, as hz-a has checked":                            {Loss: &answers.StoreLoss{Member: "hz-a", Compared: true}},
+		"lost: unknown: the Switchover's status records no loss":        {Loss: &answers.StoreLoss{Member: "hz-a"}},
 		"lost: unknown: log ended":                                      {Loss: &answers.StoreLoss{Uncounted: "log ended"}},
 		"an estimate until hz-a is back: the writes of 300ms (9 bytes)": {From: "hz-a", Estimate: &answers.StoreLag{Age: 300 * time.Millisecond, Bytes: 9}},
 		"lost: unknown until hz-a is back":                              {From: "hz-a", LossUnknown: true},

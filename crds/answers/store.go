@@ -187,6 +187,12 @@ type StoreLoss struct {
 	Last  time.Time `json:"last,omitzero"`
 	// Uncounted says why they could not be counted. It is empty if the numbers are exact.
 	Uncounted string `json:"uncounted,omitempty"`
+	// Compared says that the member's present findings have a comparison of both logs that found no loss. Without it, 0 transactions prove
+	// nothing: servers of level 4 also recorded 0 if no driver had compared the logs.
+	Compared bool `json:"compared,omitempty"`
 	// Saved is the path of a copy of that part of the log, on the member's machine.
 	Saved string `json:"saved,omitempty"`
 }
+
+// Exact reports whether Transactions is known to be the whole loss.
+func (l StoreLoss) Exact() bool { return l.Uncounted == "" && (l.Transactions > 0 || l.Compared) }

@@ -146,7 +146,7 @@ func TestFindingsReachThePrecheckTheApprovalAndTheStatus(t *testing.T) {
 		return r.phase("out") == switchover.PhaseDone, r.state().Waiting("out")
 	})
 
-	findings["hz-a"] = &modelpb.StoreFindings{Moves: []*modelpb.StoreMove{{SwitchoverUid: string(s.UID), Loss: &modelpb.StoreLoss{}}}}
+	findings["hz-a"] = &modelpb.StoreFindings{Moves: []*modelpb.StoreMove{{SwitchoverUid: string(s.UID), Loss: &modelpb.StoreLoss{Compared: true}}}}
 	findings["sh-a"] = &modelpb.StoreFindings{Open: true, Moves: []*modelpb.StoreMove{{SwitchoverUid: string(s.UID), LastCommitUnixUs: 1e6, OpenedUnixUs: 25e5}}}
 	until("the measurements", func() (bool, any) {
 		m := r.read("out").Status.Measured

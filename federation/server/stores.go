@@ -112,7 +112,7 @@ func storeStatus(e stores.Evidence) StoreStatus {
 	if n := len(e.Moves); n > 0 {
 		last := stores.Measure(e, e.Moves[n-1])
 		status.WithoutWrites = last.WithoutWrites
-		if last.Loss != nil && last.Loss.Uncounted == "" {
+		if last.Loss != nil && last.Loss.Exact() {
 			status.Lost = &last.Loss.Transactions
 		}
 	}

@@ -100,6 +100,11 @@ func opened(center string) edit { return at(center, func(m *Member) { m.Findings
 
 func asynchronous(e *Evidence) { e.Store.Spec.Replication = v1alpha1.ReplicationAsynchronous }
 
+func withEtcd(e *Evidence) {
+	first := &e.Store.Spec.Members[0]
+	first.Postgres, first.Quorum = nil, first.Postgres
+}
+
 // moving returns a switchover of the store db that has gone through some phases. Its freeze has the epoch n, and it began n minutes after
 // the start.
 func moving(name string, mode v1alpha1.SwitchoverMode, from, to string, n int, phases ...v1alpha1.SwitchoverPhase) Move {

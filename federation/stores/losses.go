@@ -36,18 +36,23 @@ func (e Evidence) loss(m Move, known *answers.StoreLoss) *answers.StoreLoss {
 		worst.Uncounted = e.lostElsewhere(m, token)
 	}
 	if known != nil && (known.Transactions > worst.Transactions || isNothing(worst)) { // the keeper has forgotten its first report
-		return worse(worst, known)
+		worst = worse(worst, known)
 	}
+	worst.Compared = isNothing(worst)
 	return worst
 }
 
-// lostElsewhere returns a reason if a standby has removed writes from the time of the old primary, whose token is given. A primary can have
-// less than its standby, for example after a power cut.
+// lostElsewhere returns a reason if a standby has removed writes from the time of the old primary, whose token is given, or has removed writes in
+// this switchover that no other one explains. A primary can have less than its standby, for example after a power cut.
 func (e Evidence) lostElsewhere(m Move, token uint64) string {
 	for _, member := range e.Members {
 		for _, reported := range member.Findings.GetMoves() {
 			l := reported.GetLoss()
-			if member.Center != m.Primary && l != nil && l.GetToken() == token && !isNothing(lossOf(member.Center, l)) {
+			if member.Center == m.Primary || isNothing(lossOf(member.Center, l)) {
+				continue
+			}
+			// A member whose log can't be read doesn't know its token either.
+			if _, explained := e.cause(member.Center, reported); l.GetToken() == token || !explained && reported.GetSwitchoverUid() == string(m.UID) {
 				return fmt.Sprintf("%s had nothing that the new primary lacks, but the standby %s has removed writes", m.Primary, member.Center)
 			}
 		}

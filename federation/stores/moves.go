@@ -138,10 +138,10 @@ func (m Move) freeze() uint64 {
 }
 
 // estimate marks a loss that is not counted yet as unknown, and sets the estimate of a Disaster that may have lost acknowledged writes (rule 13
-// of stores). An estimate in the status stays. The members of a quorum share one log, so none of them has a loss to count.
+// of stores). An estimate in the status stays.
 func (e Evidence) estimate(out *answers.StoreMove, m Move) {
 	moves := m.changedPrimary() || m.Status.Phase.Running() && m.Primary != m.ToPrimary
-	out.LossUnknown = out.Loss == nil && moves && e.Store.Spec.Driver() != v1alpha1.DriverQuorum
+	out.LossUnknown = out.Loss == nil && moves
 	lossy := e.Store.Spec.Replication != v1alpha1.ReplicationSynchronous || m.Spec.AcceptDataLoss && e.Store.Status.Degraded != "" || out.Estimate != nil
 	if !out.LossUnknown || m.Spec.Mode != v1alpha1.SwitchoverDisaster || !lossy {
 		out.Estimate = nil

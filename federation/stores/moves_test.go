@@ -49,7 +49,7 @@ func summary(e Evidence) string {
 		}
 		if m.Loss != nil {
 			text += fmt.Sprint(" lost ", m.Loss.Transactions)
-			if m.Loss.Uncounted != "" {
+			if !m.Loss.Exact() {
 				text += " or more"
 			}
 		}
@@ -118,10 +118,21 @@ func TestNothingIsLostOnlyOnProof(t *testing.T) {
 	uncounted.Loss.Uncounted, released.Loss.Compared = "the log is gone", false
 	remembered := done("ab", v1alpha1.SwitchoverDisaster, "a", "b", 10)
 	remembered.Status.Measured = []v1alpha1.MeasuredStore{{Store: "db", Lost: &v1alpha1.LostWrites{Transactions: 7}}}
+	recorded := done("ab", v1alpha1.SwitchoverDisaster, "a", "b", 10)
+	recorded.Status.Measured = []v1alpha1.MeasuredStore{{Store: "db", Lost: &v1alpha1.LostWrites{}}}
+	errant := lossIn("ab", 10, 0, 0)
+	errant.Loss.Uncounted = "an errant member was promoted"
 	for name, c := range map[string]struct {
 		edits []edit
 		want  string
 	}{
+		"a zero only in the status":    {[]edit{history(recorded)}, "ab lost 0 or more"},
+		"that zero with its proof":     {[]edit{history(recorded), reports("a", lossIn("ab", 10, 0, 0))}, "ab lost 0"},
+		"a zero after an unknown loss": {[]edit{history(ab, bc), reports("a", errant, lossIn("bc", 20, 0, 0))}, "ab lost 0 or more, bc"},
+		"a standby without its token": {[]edit{history(ab), reports("a", lossIn("ab", 10, 3, 0)), reports("c", lossIn("ab", 10, 0, 2))},
+			"ab lost 0 or more removed 2 at c"},
+		"an earlier primary returns": {[]edit{history(ab, bc), reports("a", lossIn("bc", 20, 0, 7)), reports("b", lossIn("bc", 20, 12, 0))},
+			"ab lost 7, bc lost 0"},
 		"a proof":                        {[]edit{history(ab), reports("a", lossIn("ab", 10, 0, 0))}, "ab lost 0"},
 		"a count after a zero":           {[]edit{history(ab, bc), reports("a", lossIn("ab", 10, 0, 0), lossIn("bc", 20, 0, 7))}, "ab lost 7, bc"},
 		"an unknown loss after a zero":   {[]edit{history(ab, bc), reports("a", lossIn("ab", 10, 0, 0), uncounted)}, "ab lost 0 or more, bc"},
@@ -133,6 +144,9 @@ func TestNothingIsLostOnlyOnProof(t *testing.T) {
 		if got := summary(evidence(c.edits...)); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+	if got := Measure(evidence(history(ab), withEtcd), ab); !got.LossUnknown {
+		t.Errorf("etcd, before its old primary follows: got %+v, want an unknown loss", got)
 	}
 	for _, m := range []Move{ab, bc} {
 		if got := Measure(evidence(history(m)), m); !got.LossUnknown || got.Loss != nil || Measured(got).Lost != nil {

@@ -147,7 +147,7 @@ func (c *core) planOpen(t fence.Task, at *fence.Position) plan {
 	m := &c.mark
 	m.Claim, m.Closed = claimPrimary, false
 	m.clearStray()
-	m.Wrote, m.WroteUnder = !c.elects, t.Order.Token
+	m.Wrote, m.WroteUnder = true, t.Order.Token
 	// Promote closes the member, so a later attempt must not repeat it.
 	if t.Action() == fence.Unfence && !m.Done && c.unfenced != m.Order {
 		return plan{calls: []fence.Action{fence.Promote, fence.Open}}
@@ -205,7 +205,9 @@ func (c *core) called(t fence.Task, call fence.Action, open bool) {
 		c.unfenced = m.Order
 	case open || call == fence.Open:
 	case call == fence.Follow:
-		m.Closed, m.Wrote, m.WroteUnder = true, false, 0
+		if m.Closed = true; c.rejoins(t.Order) {
+			m.Wrote, m.WroteUnder = false, 0
+		}
 		m.clearStray()
 	case call == fence.Promote:
 		m.Closed, m.Claim = true, claimPrimary
@@ -213,6 +215,10 @@ func (c *core) called(t fence.Task, call fence.Action, open bool) {
 		m.Closed = true
 	}
 }
+
+// rejoins reports whether a former primary that has followed under an order has had its last chance to compare its log. The drivers for
+// Patroni and etcd neither compare nor change data until the new primary is open.
+func (c *core) rejoins(o fence.Order) bool { return c.runsServer || opens(o.Action) }
 
 // finish records that the step of t has ended. It returns an error if the member's state doesn't fit the order.
 func (c *core) finish(t *fence.Task, open bool, at fence.Position) error {

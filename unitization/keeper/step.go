@@ -78,7 +78,7 @@ func (m *member) record(j *job, before mark, succeeded bool, now time.Time) {
 	m.journal.attempted(order, j.parts, now)
 	switch action := j.task.Action(); {
 	case !succeeded || order.UID == "":
-	case action == fence.Follow && before.Wrote:
+	case action == fence.Follow && before.Wrote && m.core.rejoins(order):
 		m.journal.concluded(order, fence.Loss{Token: before.WroteUnder, Uncounted: "the driver did not compare the logs of the old and the new primary"})
 	case opens(action):
 		m.pause = pauseSearch{order: order, tries: pauseTries}
