@@ -16,15 +16,10 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 )
 
-func TestAKindWithoutCommandsGetsItsActionsFromTheDescription(t *testing.T) {
-	posted := make(chan string, 1)
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		posted <- r.URL.Path + " " + string(body)
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"apiVersion":"pentad.dev/v1alpha1","kind":"TrafficShift","metadata":{"name":"sale"},"status":{"phase":"Scheduled"}}`)
-	}))
-	defer server.Close()
+// serveAPI serves a handler until the test ends, and returns the path of a kubeconfig for it.
+func serveAPI(t *testing.T, handler http.HandlerFunc) string {
+	server := httptest.NewTLSServer(handler)
+	t.Cleanup(server.Close)
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(kubeconfig, fmt.Appendf(nil, `
 current-context: a
@@ -32,6 +27,17 @@ contexts: [{name: a, context: {cluster: a}}]
 clusters: [{name: a, cluster: {server: %q, insecure-skip-tls-verify: true}}]`, server.URL), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return kubeconfig
+}
+
+func TestAKindWithoutCommandsGetsItsActionsFromTheDescription(t *testing.T) {
+	posted := make(chan string, 1)
+	kubeconfig := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		posted <- r.URL.Path + " " + string(body)
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"apiVersion":"pentad.dev/v1alpha1","kind":"TrafficShift","metadata":{"name":"sale"},"status":{"phase":"Scheduled"}}`)
+	})
 	root, out := cli.Assemble(&cobra.Command{Use: "pentad"}, withActions()...), &bytes.Buffer{}
 	root.SetOut(out)
 	if err := cli.Execute(t.Context(), root, []string{"trafficshift", "approve", "sale", "--plan-hash", "abc", "--kubeconfig", kubeconfig}); err != nil {

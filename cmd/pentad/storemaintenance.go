@@ -257,11 +257,13 @@ func writeMaintenanceAdvice(out io.Writer, store *v1alpha1.Store, members []stri
 	plain.Line(out, "In maintenance, as the keepers have confirmed: %s.", strings.Join(members, ", "))
 	if driver := spec.Driver(); driver == v1alpha1.DriverPatroni || driver == v1alpha1.DriverQuorum {
 		plain.Line(out, "  - You may stop, upgrade and configure the database. Its keeper repairs nothing. Don't promote a standby.")
+		plain.Line(out, "  - A Disaster can use the member only while its database runs, and is not paused.")
 	} else {
 		plain.Line(out, "  - You may stop, upgrade and configure the database. It stays stopped, also after a crash or a reboot.")
 		plain.Line(out, "  - To start it, create the file `start` in the keeper's dataDir. The keeper halts a server that you start by hand if it accepts writes.")
+		plain.Line(out, "  - A Disaster starts the database, also in the middle of your work. To prevent that, stop the keeper too.")
 	}
-	plain.Line(out, "  - Planned switchovers from or to these members are refused. A Disaster goes on, and starts a stopped database.")
+	plain.Line(out, "  - Planned switchovers from or to these members are refused. A Disaster is not.")
 	if primary := store.Status.Primary; slices.Contains(members, primary) {
 		plain.Line(out, "  - %s is the primary: the store takes no writes while it is stopped.", primary)
 		if spec.HoldsPermit {
@@ -277,5 +279,5 @@ func writeMaintenanceAdvice(out io.Writer, store *v1alpha1.Store, members []stri
 	if needed := spec.AcknowledgementsNeeded(); others < needed {
 		plain.Line(out, "  - WARNING: a commit waits for %d of the standbys, and %d are outside the maintenance. Writes hang if you stop too many.", needed, others)
 	}
-	plain.Line(out, "When you are done, run `pentad store maintenance end %s`.", store.Name)
+	plain.Line(out, "When you are done, run `pentad store maintenance end %s --member %s`.", store.Name, strings.Join(members, ","))
 }

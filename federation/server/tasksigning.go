@@ -136,8 +136,7 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 		task.Planned = by.Mode == switchover.Planned
 	}
 	if m := declared.Spec.MaintenanceOf(member); m != nil {
-		// A store is locked while a switchover moves it. The orders of a restore count as those of a Disaster.
-		task.Maintenance, task.Urgent = m.Since.Time, !task.Planned && (owned.Lock != "" || owned.Restored) && task.Order.Token > 0
+		task.Maintenance, task.Urgent = m.Since.Time, view.Ownership().Urgent(store)
 	}
 	return task, nil
 }

@@ -60,6 +60,9 @@ func (c checker) enoughMembers() []answers.StoreCheck {
 	ready := len(c.Members) - len(missing)
 	finding := fmt.Sprintf("%d of %d members are ready, and a commit needs %d", ready, len(c.Members), needed)
 	repair := "repair " + strings.Join(missing, ", ")
+	if slices.ContainsFunc(missing, func(center string) bool { return c.Store.Spec.MaintenanceOf(center) != nil }) {
+		repair = "end the maintenance, or " + repair
+	}
 	light, remedy := answers.Yellow, ""
 	switch {
 	case c.move.withoutStandby() && ready >= needed:
@@ -86,7 +89,7 @@ func (c checker) enoughMembers() []answers.StoreCheck {
 
 // goOnAlone returns the command that opens the store without a standby, or an empty string if there is none.
 func (c checker) goOnAlone() string {
-	up := c.centers(Member.up)
+	up := slices.Concat(c.centers(Member.up), c.centers(c.usable)) // a running member is the better target
 	if !c.Store.Spec.CanRunWithoutStandby() || len(up) == 0 {
 		return ""
 	}

@@ -23,9 +23,10 @@ func hasCheck(f *modelpb.StoreFindings, name string) bool {
 
 // maintenance compares what the spec asks of a member with what its keeper reports. It returns nil if neither has a maintenance.
 func (e Evidence) maintenance(m Member) *answers.StoreMaintenance {
-	asked, confirmed := e.Store.Spec.MaintenanceOf(m.Center), hasCheck(m.Findings, fence.CheckMaintenance)
+	asked := e.Store.Spec.MaintenanceOf(m.Center)
+	report, reported := notGreenCheck(m.Findings, fence.CheckMaintenance)
 	switch {
-	case asked == nil && !confirmed:
+	case asked == nil && !reported:
 		return nil
 	case asked == nil:
 		return &answers.StoreMaintenance{State: answers.MaintenanceEnding}
@@ -39,7 +40,7 @@ func (e Evidence) maintenance(m Member) *answers.StoreMaintenance {
 		found.State = answers.MaintenanceUnknown
 	case hasCheck(m.Findings, fence.CheckKeeper):
 		found.State = answers.MaintenanceUnsupported
-	case confirmed:
+	case strings.HasPrefix(report.GetFinding(), fence.ConfirmMaintenance(found.Since)): // not a late report about an earlier one
 		found.State = answers.MaintenanceConfirmed
 	}
 	return found
@@ -86,18 +87,23 @@ func (c checker) maintenanceChecks(m Member) (all []answers.StoreCheck) {
 	return all
 }
 
-// takesPart reports whether a member can carry out orders. In maintenance, it carries out only those of a Disaster, for which its keeper also
-// starts the server.
+// takesPart reports whether a member can carry out orders. In maintenance, it carries out only those of a Disaster.
 func (c checker) takesPart(m Member) bool {
 	if c.Store.Spec.MaintenanceOf(m.Center) == nil {
 		return m.up()
 	}
-	return c.disaster && m.current()
+	return c.disaster && c.usable(m)
+}
+
+// usable reports whether a member is up, or its keeper would start it for a Disaster. Keepers don't start Patroni or etcd.
+func (c checker) usable(m Member) bool {
+	driver := c.Store.Spec.Driver()
+	return m.up() || m.current() && hasCheck(m.Findings, fence.CheckMaintenance) && driver != v1alpha1.DriverPatroni && driver != v1alpha1.DriverQuorum
 }
 
 // despiteMaintenance turns the checks yellow that a maintenance may have made red at the target of a Disaster, and says what is unknown then.
 func (c checker) despiteMaintenance(all []answers.StoreCheck, target Member) []answers.StoreCheck {
-	if c.Store.Spec.MaintenanceOf(target.Center) == nil || target.state() != answers.MemberDown {
+	if target.up() || !c.usable(target) {
 		return all
 	}
 	all = yellowIf(all, func(found answers.StoreCheck) bool {

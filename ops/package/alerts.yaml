@@ -223,3 +223,9 @@ groups:
     annotations:
       summary: "{{ $value }} checks of store {{ $labels.store }} are red: see pentad store show"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-stores-precheck-is-red
+  - alert: PentadStoreMaintenanceLong
+    expr: time() - max by (store, member) (pentad_server_store_maintenance_timestamp_seconds) > 4 * 3600
+    labels: {severity: warning}
+    annotations:
+      summary: "Member {{ $labels.member }} of store {{ $labels.store }} has been in maintenance for over 4 hours: see pentad store show"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-maintenance-lasts-long

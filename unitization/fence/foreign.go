@@ -1,12 +1,21 @@
 package fence
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // CheckForeign is the name of the keeper's check that no server runs outside its control. Like CheckMaintenance, it never refuses a Disaster.
 const CheckForeign = "foreign"
 
 // CheckKeeper is the name of the check that an agent adds for a keeper of level 4, which knows no maintenance.
 const CheckKeeper = "keeper"
+
+// ConfirmMaintenance returns how the finding of CheckMaintenance begins. Servers read from it which maintenance the keeper has stored, so the
+// text must not change.
+func ConfirmMaintenance(since time.Time) string {
+	return "it is in maintenance since " + since.UTC().Format(time.RFC3339)
+}
 
 // Lookout is a Database that can find a server which an administrator has started by hand.
 type Lookout interface {

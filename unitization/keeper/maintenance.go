@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
 // errMaintenance means that the keeper leaves the database to its administrator.
@@ -59,6 +60,13 @@ func (c *core) inCharge() bool {
 // mayStart reports whether the keeper may start the server. Where something else manages the server, a start only looks at it.
 func (c *core) mayStart() bool { return c.inCharge() || c.maintenance.requested || !c.runsServer }
 
+// restartsAfter records why the server has ended, and reports whether the keeper starts it again. In maintenance, a crash looks like an
+// administrator's stop. But a server that was halted for lack of a permit must return with the next one.
+func (c *core) restartsAfter(cause error) bool {
+	c.maintenance.requested = c.inMaintenance() && errors.Is(cause, fuse.ErrExpired)
+	return c.mayStart()
+}
+
 // mayStep reports whether the keeper may make an attempt at the Task in force. runs says that the keeper's own server runs, and open that it
 // accepts writes.
 func (c *core) mayStep(runs, open bool) bool {
@@ -79,7 +87,12 @@ func (c *core) mayStep(runs, open bool) bool {
 // restrict takes from a plan what a maintenance forbids.
 func (c *core) restrict(p plan) plan {
 	switch {
-	case c.inCharge() || opens(c.task.Action()):
+	case c.inCharge():
+		return p
+	case opens(c.task.Action()):
+		if c.task.Action() == fence.Unfence { // it closes a primary that has missed the Fence, so the keeper must finish it
+			c.maintenance.disaster = c.task.Order.UID
+		}
 		return p
 	case c.maintenance.requested:
 		p.mayDiscard = false
@@ -99,6 +112,37 @@ func (m *member) heldOff() error {
 		return nil
 	}
 	return fmt.Errorf("%w, so the keeper doesn't carry out %s", errMaintenance, m.core.task.Action())
+}
+
+// allowStart returns an error if a maintenance forbids a start of the server. For a Disaster, it halts a server that was started by hand,
+// because the keeper can neither restart nor open that one.
+func (m *member) allowStart(ctx context.Context) error {
+	m.mu.Lock()
+	may, urgent := m.core.mayStart(), m.core.inMaintenance() && m.core.inCharge()
+	m.mu.Unlock()
+	if !may {
+		return fmt.Errorf("%w, so the keeper doesn't start the server", errMaintenance)
+	}
+	if !urgent {
+		return nil
+	}
+	server, found := m.findForeign(ctx, fence.Task{})
+	if !found || server.Halt == nil {
+		return nil
+	}
+	m.log.Warn("a Disaster needs this member, so the keeper halts the server that was started by hand", "pid", server.PID)
+	return errors.Join(fmt.Errorf("process %d, which was started by hand, has not ended yet", server.PID), server.Halt())
+}
+
+// findForeign asks the driver for a server that the keeper has not started.
+func (m *member) findForeign(ctx context.Context, task fence.Task) (fence.ForeignServer, bool) {
+	lookout, able := m.db.(fence.Lookout)
+	if !able || m.server == nil || m.server.PID() != 0 {
+		return fence.ForeignServer{}, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	defer cancel()
+	return lookout.Foreign(ctx, task)
 }
 
 // readStartRequest removes the file by which an administrator asks for a start, and passes the request on. It also removes a file that comes
@@ -132,13 +176,10 @@ func (m *member) lookOutside(ctx context.Context) {
 		task = *m.core.task
 	}
 	m.mu.Unlock()
-	lookout, able := m.db.(fence.Lookout)
 	var server fence.ForeignServer
 	found := false
-	if able && manual && m.server != nil && m.server.PID() == 0 {
-		asking, cancel := context.WithTimeout(ctx, lookLimit)
-		defer cancel()
-		server, found = lookout.Foreign(asking, task)
+	if manual {
+		server, found = m.findForeign(ctx, task)
 	}
 	halt := false
 	m.change(func() {
@@ -178,7 +219,7 @@ func (m *member) maintenanceSince() time.Time {
 func (m *member) maintenanceChecks() (checks []fence.Check) {
 	if since := m.maintenanceSince(); !since.IsZero() {
 		check := fence.Check{
-			Name: fence.CheckMaintenance, Light: fence.Red, Finding: "it is in maintenance since " + since.Format(time.RFC3339),
+			Name: fence.CheckMaintenance, Light: fence.Red, Finding: fence.ConfirmMaintenance(since),
 			Remedy: fmt.Sprintf("end it with `pentad store maintenance end %s --member %s`", m.core.store, m.core.self),
 		}
 		switch {
@@ -195,7 +236,7 @@ func (m *member) maintenanceChecks() (checks []fence.Check) {
 	if f := m.foreign; f != nil {
 		check := fence.Check{
 			Name: fence.CheckForeign, Light: fence.Red, Finding: fmt.Sprintf("process %d runs a server that the keeper has not started", f.PID),
-			Remedy: "stop that server: until then, the keeper can neither start nor fence the member",
+			Remedy: "stop that server: until then, the keeper can't start its own",
 		}
 		if f.PID == 0 {
 			check.Finding = "a server with another data directory answers at the member's address"

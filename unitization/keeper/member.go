@@ -339,11 +339,8 @@ func (m *member) halt(ctx context.Context) {
 
 // prepare calls the driver's Prepare, and records whether the member was a primary.
 func (m *member) prepare(ctx context.Context) (fence.Launch, error) {
-	m.mu.Lock()
-	mayStart := m.core.mayStart()
-	m.mu.Unlock()
-	if !mayStart { // a step has found the server stopped
-		return fence.Launch{}, fmt.Errorf("%w, so the keeper doesn't start the server", errMaintenance)
+	if err := m.allowStart(ctx); err != nil {
+		return fence.Launch{}, err
 	}
 	launch, err := m.db.Prepare(ctx)
 	m.change(func() {
@@ -371,7 +368,7 @@ func (m *member) serverEnded(started time.Time, exit fuse.Exit) {
 		if m.down = exit.Err; m.down == nil {
 			m.down = errors.New("the server has ended without an error")
 		}
-		if m.core.maintenance.requested = false; m.core.mayStart() {
+		if m.core.restartsAfter(exit.Err) {
 			m.log.Warn("the server has ended, and the keeper starts it again, closed", "error", m.down)
 		} else {
 			m.log.Info("the server has ended, and stays stopped during the maintenance", "error", m.down)

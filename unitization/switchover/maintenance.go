@@ -29,3 +29,14 @@ func (d *draft) checkMaintenance(sw *Switchover) (problems []Problem) {
 	}
 	return problems
 }
+
+// Urgent reports whether members must carry out a store's order in spite of a maintenance. That is so for the orders of a running Disaster,
+// and of a restore.
+func (s State) Urgent(name string) bool {
+	store := s.Stores[name]
+	if store == nil || store.Order == nil {
+		return false
+	}
+	sw := s.Switchovers[store.Lock]
+	return store.Restored || sw != nil && sw.Mode == Disaster && sw.UID == store.Order.UID
+}
