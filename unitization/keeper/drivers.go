@@ -10,6 +10,7 @@ import (
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql"
+	"pentad.dev/pentad/unitization/fence/mysql/oracle"
 	"pentad.dev/pentad/unitization/fence/patroni"
 	"pentad.dev/pentad/unitization/fence/postgres"
 	"pentad.dev/pentad/unitization/fence/quorum"
@@ -50,7 +51,12 @@ func (d Drivers) all() []driver {
 		{
 			name: "mysql", chosen: d.MySQL != nil, validate: func() error { return d.MySQL.Validate() },
 			dataDir: func() string { return d.MySQL.DataDir }, halt: syscall.SIGKILL,
-			build: func(site fence.Site) (fence.Database, error) { return mysql.New(*d.MySQL, site) },
+			build: func(site fence.Site) (fence.Database, error) {
+				if oracle.Serves(*d.MySQL, site.Command) {
+					return oracle.New(*d.MySQL, site)
+				}
+				return mysql.New(*d.MySQL, site)
+			},
 		},
 		{
 			name: "quorum", chosen: d.Quorum != nil, validate: func() error { return d.Quorum.Validate() }, elects: true,

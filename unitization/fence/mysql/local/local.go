@@ -1,5 +1,5 @@
-// Package local creates a replicated group of MariaDB servers in a folder, for drills and tests. The servers listen on loopback only, use
-// little memory, and never sync their files.
+// Package local creates a replicated group of MariaDB or MySQL servers in a folder, for drills and tests. The servers listen on loopback
+// only, use little memory, and sync their files as little as they can.
 package local
 
 import (
@@ -27,6 +27,8 @@ const Application = "app"
 
 // Options describe a group.
 type Options struct {
+	// MySQL chooses Oracle's MySQL instead of MariaDB.
+	MySQL bool
 	// Folder gets a subfolder for each member. The servers' user must be able to reach it, so it can't be below /root. Its path must be
 	// short enough for Unix sockets.
 	Folder string
@@ -88,7 +90,11 @@ func Find() (server string, err error) {
 // Create makes the data folders of a group. It starts no server. Each server starts closed under its keeper, and the driver then sets up
 // semi-synchronous replication if the Store asks for it.
 func Create(ctx context.Context, o Options) (*Group, error) {
-	server, err := Find()
+	find, install := Find, installMariaDB
+	if o.MySQL {
+		find, install = FindMySQL, installMySQL
+	}
+	server, err := find()
 	if err != nil {
 		return nil, err
 	}
@@ -124,8 +130,16 @@ func Create(ctx context.Context, o Options) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range g.Members[1:] {
-		if err := replicate(m, primary, password); err != nil {
+	for i, m := range g.Members[1:] {
+		switch {
+		case !o.MySQL:
+			err = replicate(m, primary, password)
+		case i == 0:
+			err = replicateMySQL(ctx, m, primary)
+		default:
+			err = os.CopyFS(m.Config.DataDir, os.DirFS(g.Members[1].Config.DataDir))
+		}
+		if err != nil {
 			return nil, fmt.Errorf("create member %s: %w", m.Name, err)
 		}
 	}
@@ -137,7 +151,7 @@ func Create(ctx context.Context, o Options) (*Group, error) {
 	return g, nil
 }
 
-// settings are the server's options. The options for durability have their safe values, but debug-no-sync makes them cheap.
+// settings are the options of both kinds of server. The options for durability have their safe values.
 const settings = `[mysqld]
 datadir = %[1]s/data
 socket = %[1]s/socket
@@ -150,23 +164,25 @@ server-id = %[4]d
 skip-name-resolve
 log-bin = binlog
 relay-log = relay
-binlog-format = ROW
 sync-binlog = 1
 sync-relay-log = 1
-debug-no-sync
-innodb-flush-method = fsync
 innodb-use-native-aio = 0
 innodb-buffer-pool-size = 16M
 innodb-buffer-pool-load-at-startup = 0
 innodb-buffer-pool-dump-at-shutdown = 0
-innodb-log-file-size = 4M
 innodb-log-buffer-size = 2M
-innodb-data-file-path = ibdata1:6M:autoextend
-innodb-temp-data-file-path = ibtmp1:3M:autoextend
 innodb-autoextend-increment = 4
 innodb-stats-persistent = 0
-aria-pagecache-buffer-size = 1M
 key-buffer-size = 64K
+`
+
+const mariaDBSettings = `binlog-format = ROW
+debug-no-sync
+innodb-flush-method = fsync
+innodb-log-file-size = 4M
+innodb-data-file-path = ibdata1:6M:autoextend
+innodb-temp-data-file-path = ibtmp1:3M:autoextend
+aria-pagecache-buffer-size = 1M
 `
 
 func newMember(o Options, name, server string, id int, password string) (Member, error) {
@@ -180,8 +196,16 @@ func newMember(o Options, name, server string, id int, password string) (Member,
 			Allow: []string{"127.0.0.0/8"},
 		},
 	}
+	var ports port.Pool // never closed: the caller starts and restarts the server
+	more := mariaDBSettings
+	if o.MySQL {
+		admin, err := ports.Next()
+		if err != nil {
+			return m, err
+		}
+		more = fmt.Sprintf(mySQLSettings, admin)
+	}
 	if m.Listen == "" {
-		var ports port.Pool // never closed: the caller starts and restarts the server
 		number, err := ports.Next()
 		if err != nil {
 			return m, err
@@ -196,11 +220,11 @@ func newMember(o Options, name, server string, id int, password string) (Member,
 		return m, err
 	}
 	return m, errors.Join(os.WriteFile(m.Config.PasswordFile, []byte(password+"\n"), 0o600),
-		os.WriteFile(options, fmt.Appendf(nil, settings, folder, host, port, id), 0o644))
+		os.WriteFile(options, fmt.Appendf(nil, settings+more, folder, host, port, id), 0o644))
 }
 
-// install creates the primary's data folder with both accounts. The user of the servers is the administrator, through the Unix socket.
-func install(ctx context.Context, m Member, password, applicationPassword, more string) error {
+// installMariaDB creates the primary's data folder with both accounts. The user of the servers is the administrator, through the Unix socket.
+func installMariaDB(ctx context.Context, m Member, password, applicationPassword, more string) error {
 	owner, err := user.LookupId(strconv.Itoa(os.Geteuid()))
 	if err != nil {
 		return err
@@ -210,8 +234,7 @@ func install(ctx context.Context, m Member, password, applicationPassword, more 
 		administrator = serverUser
 	}
 	// The server reads accounts during an installation only after FLUSH PRIVILEGES.
-	script := "FLUSH PRIVILEGES;\n" + strings.Replace(mysql.Setup, "PASSWORD", password, 1) + fmt.Sprintf(
-		"CREATE DATABASE %[1]s;\nCREATE USER %[1]s@'%%' IDENTIFIED BY '%[2]s';\nGRANT ALL ON %[1]s.* TO %[1]s@'%%';\n", Application, applicationPassword)
+	script := "FLUSH PRIVILEGES;\n" + accounts(mysql.Setup, password, applicationPassword)
 	file := filepath.Join(m.Folder, "setup.sql")
 	if err := os.WriteFile(file, []byte(script+more), 0o600); err != nil {
 		return err
@@ -223,6 +246,12 @@ func install(ctx context.Context, m Member, password, applicationPassword, more 
 		return fmt.Errorf("mariadb-install-db: %w: %s", err, out)
 	}
 	return nil
+}
+
+// accounts returns a driver's setup SQL, and the SQL for the application's account and database.
+func accounts(setup, password, applicationPassword string) string {
+	return strings.Replace(setup, "PASSWORD", password, 1) + fmt.Sprintf(
+		"CREATE DATABASE %[1]s;\nCREATE USER %[1]s@'%%' IDENTIFIED BY '%[2]s';\nGRANT ALL ON %[1]s.* TO %[1]s@'%%';\n", Application, applicationPassword)
 }
 
 // replicate copies the primary's data folder, and names the primary as the source. The file master.info has one value in each line: the

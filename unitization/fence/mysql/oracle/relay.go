@@ -1,0 +1,145 @@
+package oracle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
+)
+
+const (
+	// stopWaiting turns the primary's half of semi-sync off. With it, a replica would wait for a replica of its own.
+	stopWaiting = "SET GLOBAL rpl_semi_sync_source_enabled = 0"
+	// stallLimit is how long the applier may stand still in a switchover before the driver ends the sessions whose locks may hold it up.
+	stallLimit = time.Second
+)
+
+// stop runs a form of STOP REPLICA. The applier may wait a minute for the rest of a transaction that will never arrive.
+func (r *run) stop(ctx context.Context, threads string) error {
+	var refusal error
+	err := r.orHalt(ctx, func(ctx context.Context) error {
+		refusal = r.db.Exec(ctx, "STOP REPLICA "+threads)
+		return ctx.Err()
+	})
+	if err == nil && !errors.Is(refusal, context.DeadlineExceeded) {
+		return refusal
+	}
+	return err
+}
+
+// drain disconnects the member from its source, and applies the relay log, whose transactions semi-sync has acknowledged.
+func (r *run) drain(ctx context.Context) error {
+	l, named, err := links(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	if len(named) > 0 {
+		if err := r.stop(ctx, ""); err != nil {
+			return err
+		}
+	}
+	if l == nil {
+		return nil
+	}
+	r.Doing("apply", "")
+	if l.delayed() {
+		if err := r.endDelay(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.stop(ctx, "IO_THREAD"); err != nil {
+		return err
+	}
+	own, _, err := r.vet(ctx, nil) // a start of the applier clears its last error
+	if err != nil || own.executed.covers(own.retrieved) {
+		return err
+	}
+	if err := r.db.Script(ctx, stopWaiting, "START REPLICA SQL_THREAD FOR CHANNEL ''"); err != nil {
+		return err
+	}
+	return r.await(ctx, "apply", own.retrieved)
+}
+
+// endDelay removes SOURCE_DELAY if the receiver runs. With both threads stopped, the statement would delete the relay log.
+func (r *run) endDelay(ctx context.Context) error {
+	if err := r.stop(ctx, "SQL_THREAD"); err != nil {
+		return err
+	}
+	if l, _, err := links(ctx, r.db); err != nil || !l.receives() {
+		return err
+	}
+	return r.db.Exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0 FOR CHANNEL ''")
+}
+
+// await returns when the member has applied a set.
+func (r *run) await(ctx context.Context, part string, goal set) error {
+	var before uint64
+	moved := time.Now()
+	return until(ctx, func() (bool, error) {
+		own, err := look(ctx, r.db)
+		left, l := goal.minus(own.executed), own.link
+		switch {
+		case err != nil || len(left) == 0:
+			return true, err
+		case !l.applies():
+			return true, fmt.Errorf("%d transactions can't be applied, and the driver skips none: remove the cause, or copy the member anew: %w",
+				left.count(), cmp.Or(l.failure("SQL"), errStopped))
+		case !own.retrieved.covers(left) && (!l.receives() || l.failure("IO") != nil):
+			return true, cmp.Or(l.failure("IO"), errStopped)
+		case left.count() != before:
+			before, moved = left.count(), time.Now()
+			r.Doing(part, fmt.Sprintf("%d transactions left", before))
+		case l["SQL_Remaining_Delay"] != "":
+			r.Doing(part, fmt.Sprintf("%d transactions left, SOURCE_DELAY holds the next one for %s s", before, l["SQL_Remaining_Delay"]))
+		case time.Since(moved) > stallLimit:
+			moved = time.Now()
+			_, err = r.kill(ctx, r.isClient)
+		}
+		return false, err
+	})
+}
+
+var errStopped = errors.New("a thread of replication was stopped")
+
+// replicateFrom makes a member whose relay log is applied replicate from a source.
+func (r *run) replicateFrom(ctx context.Context, source peer) error {
+	host, port, err1 := net.SplitHostPort(source.Address)
+	password, err2 := r.password()
+	if err := errors.Join(err1, err2, r.stop(ctx, "")); err != nil {
+		return err
+	}
+	own, o, err := r.vet(ctx, &source.view)
+	switch {
+	case err != nil:
+		return err
+	case own.uuid == source.uuid || own.serverID == source.serverID:
+		return fmt.Errorf("member %s has the same server_id or server_uuid as this member. %s", source.Name, twinRemedy)
+	}
+	o = o.settled(own)
+	o.Good, o.Source = o.Good.plus(source.executed), source.uuid
+	if err := r.note(func(n *notes) { n.Origin = o }); err != nil {
+		return err
+	}
+	if own.link != nil {
+		if err := r.db.Exec(ctx, "RESET REPLICA FOR CHANNEL ''"); err != nil {
+			return err
+		}
+	}
+	// Without TLS, caching_sha2_password needs the source's public key. By default, a replica gives up after ten attempts to connect.
+	secure := r.config.CAFile != ""
+	err = r.db.Exec(ctx, `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?, `+
+		`SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000000000, SOURCE_HEARTBEAT_PERIOD = 1, `+
+		`SOURCE_SSL = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?, GET_SOURCE_PUBLIC_KEY = ? FOR CHANNEL ''`,
+		host, number(port), r.config.User, password, secure, r.config.CAFile, secure, !secure)
+	if err != nil {
+		return family.WithoutStatement(err)
+	}
+	if err := r.stopWaiting(ctx); err != nil {
+		return err
+	}
+	return r.db.Script(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = 1", "START REPLICA FOR CHANNEL ''")
+}
