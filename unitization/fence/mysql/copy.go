@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
@@ -58,6 +59,13 @@ func (r *run) copyObstacle(ctx context.Context, variables row, primary peer) err
 		return err
 	}
 	defer source.close()
+	if len(r.config.CopyCommand) > 0 && source.stalled(ctx) {
+		all, _ := source.rows(ctx, "SHOW PROCESSLIST")
+		if slices.ContainsFunc(all, func(p row) bool { return strings.HasPrefix(p["State"], leading) }) {
+			return fmt.Errorf("commits at member %s wait for a replica, and mariadb-backup would wait for them: "+
+				"bring another replica back, or go on without a standby (docs/guides/connect/stores/pairs.md)", primary.Name)
+		}
+	}
 	// The copy has the source's accounts and its enabled events, which must not run at its first start.
 	if _, err := r.noteGrants(ctx, source); err != nil {
 		return err

@@ -29,7 +29,20 @@ func (s *session) replicaFilters(ctx context.Context, l link) (names []string, _
 	return names, err
 }
 
-// binlogFilters returns the options that keep changes out of the binlog. MariaDB 10.11 has no variables for them.
+// knownBinlogFilters is binlogFilters, but it doesn't ask a primary whose commits may wait for a replica.
+func (d *Driver) knownBinlogFilters(ctx context.Context, s *session) ([]string, error) {
+	var waits bool
+	if err := s.QueryRowContext(ctx, "SELECT @@rpl_semi_sync_master_enabled AND NOT @@read_only").Scan(&waits); err != nil {
+		return nil, err
+	}
+	if n, _ := d.notes(); waits && n.Primary != nil {
+		return n.Primary.Filters, nil
+	}
+	return s.binlogFilters(ctx)
+}
+
+// binlogFilters returns the options that keep changes out of the binlog. MariaDB 10.11 has no variables for them. The statement hangs while the
+// server is stalled.
 func (s *session) binlogFilters(ctx context.Context) (names []string, _ error) {
 	status, err := s.rows(ctx, "SHOW MASTER STATUS")
 	for _, r := range status {

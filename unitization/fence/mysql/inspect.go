@@ -171,7 +171,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	f.freeConnections, err = s.freeConnections(ctx)
 	read(fence.CheckConnections, err)
 	read(fence.CheckEvents, d.readEvents(ctx, s, f))
-	read(fence.CheckFilters, f.readFilters(ctx, s))
+	read(fence.CheckFilters, d.readFilters(ctx, s, f))
 	read(fence.CheckFence, f.readBypasses(ctx, s))
 	read(fence.CheckSessions, f.readSessions(ctx, s))
 	f.free, f.total, err = diskSpace(d.config.DataDir)
@@ -190,6 +190,9 @@ func (d *Driver) askPrimary(ctx context.Context, m fence.Member) (*peer, []row) 
 	}
 	defer s.close()
 	p.view, p.err = s.look(ctx)
+	if s.stalled(ctx) {
+		return p, nil
+	}
 	logs, _ := s.rows(ctx, "SHOW BINARY LOGS")
 	return p, logs
 }
@@ -204,9 +207,9 @@ func twins(peers []peer) (names []string) {
 	return names
 }
 
-func (f *facts) readFilters(ctx context.Context, s *session) error {
+func (d *Driver) readFilters(ctx context.Context, s *session, f *facts) error {
 	replica, err1 := s.replicaFilters(ctx, f.own.link)
-	binlog, err2 := s.binlogFilters(ctx)
+	binlog, err2 := d.knownBinlogFilters(ctx, s)
 	f.filters = append(replica, binlog...)
 	accounts, err3 := s.rows(ctx, withPrivileged(binlogAdmin)+privilegedAccounts)
 	for _, a := range accounts {

@@ -31,6 +31,8 @@ type primaryNote struct {
 	Lineage     string         `json:"lineage,omitempty"`
 	BinlogIndex string         `json:"binlogIndex,omitempty"`
 	Binlog      binlogNote     `json:"binlog,omitzero"`
+	// Filters is the result of binlogFilters. It can change only with a start of the server.
+	Filters []string `json:"filters,omitempty"`
 	// Unsynced says that a crash can take acknowledged commits from the binlog or the tables, and Torn that such a crash has happened.
 	Unsynced bool `json:"unsynced,omitempty"`
 	Torn     bool `json:"torn,omitempty"`

@@ -119,3 +119,26 @@ func TestMembersCopyOneAtATime(t *testing.T) {
 	g.Must(errors.Join(<-ended, <-ended))
 	g.AwaitCopies("a")
 }
+
+func TestTheOnlyReplicaGetsACopyWhileCommitsWaitForIt(t *testing.T) {
+	g := start(t, 2, 1)
+	g.write("a", 2)
+	g.empty("b")
+	wait := g.hang("a", 3)
+	g.expectChecks("a", open("a", 0), map[string]string{"replication": "Red No replica is connected"})
+
+	t.Log("a physical copy would wait for these commits, so it names the way out")
+	g.configure = func(c *mysql.Config) { c.CopyCommand = g.backupOf("a") }
+	g.Must(g.Node("b").Reload())
+	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+	defer cancel()
+	if err := g.Try(ctx, "b", open("a", 0), nil); err == nil || !strings.Contains(err.Error(), "without a standby") {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	g.configure = nil
+	g.Must(g.Node("b").Reload())
+	g.Give(open("a", 0), "b")
+	wait()
+	g.AwaitCopies("a")
+	g.expectChecks("b", open("a", 0), nil)
+}

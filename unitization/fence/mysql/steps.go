@@ -215,6 +215,7 @@ func (r *run) openMember(ctx context.Context) error {
 	if own.find(token) < 0 {
 		r.logEvents("take over the events", r.inheritEvents(ctx, before.Events))
 	}
+	filters, _ := r.knownBinlogFilters(ctx, r.db) // the check privileges explains a failure
 	r.Doing("open", "")
 	if err := r.setWaiting(ctx, before); err != nil {
 		return err
@@ -223,7 +224,7 @@ func (r *run) openMember(ctx context.Context) error {
 		n.Primary = &primaryNote{
 			Token: max(token, own.token()), Synchronous: r.Acknowledgements > 0, Others: r.Others(), Lineage: own.lineage, BinlogIndex: own.binlogIndex,
 			Binlog: noteBinlog(r.config.DataDir, own), Unsynced: !synced && r.Acknowledgements == 0,
-			ReopenedTorn: n.Primary != nil && (n.Primary.Torn || n.Primary.ReopenedTorn),
+			Filters: filters, ReopenedTorn: n.Primary != nil && (n.Primary.Torn || n.Primary.ReopenedTorn),
 		}
 		n.Origin = originNote{Errant: origin.Errant}
 	})

@@ -126,3 +126,10 @@ func (s *session) look(ctx context.Context) (v view, err error) {
 	}
 	return v, nil
 }
+
+// stalled reports whether the server's commits wait for a replica, and none is connected. The second waiting commit holds the binlog's
+// mutex. SHOW MASTER STATUS and SHOW BINARY LOGS then hang, and keep their connection after the client has left.
+func (s *session) stalled(ctx context.Context) bool {
+	status, _ := s.named(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master%'")
+	return status["rpl_semi_sync_master_status"] == "ON" && status["rpl_semi_sync_master_clients"] == "0"
+}
