@@ -50,7 +50,7 @@ func (d *Driver) archiver(ctx context.Context, member fence.Member) (a archiver,
 	return a, err
 }
 
-// background runs one function at a time, for work that takes longer than Inspect may.
+// background runs one function at a time in a goroutine.
 type background struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc

@@ -202,8 +202,11 @@ func checkSessions(f facts) fence.Check {
 	return v.check(fence.CheckSessions, finding)
 }
 
-func checkRestart(f facts) fence.Check {
+func checkRestart(f facts, errStart error) fence.Check {
 	var v verdict
+	if errStart != nil {
+		v.red("the server would not start after a fence: "+errStart.Error(), "correct the server's configuration files")
+	}
 	finding := "a restart would replay " + size(f.ToReplay) + " of WAL"
 	if f.Open && f.ToReplay > yellowReplay {
 		v.yellow(finding, "run CHECKPOINT at the primary before you approve a switchover")
@@ -280,7 +283,7 @@ func checkReplication(f facts, task fence.Task, want string) fence.Check {
 	case needed > 0 && level != "on" && level != "remote_apply":
 		v.red("synchronous_commit is "+level+", so a commit doesn't wait until a standby has it on disk", "set synchronous_commit = on")
 	case level == "off":
-		v.yellow("synchronous_commit is off, so even a planned fence loses the last commits", "set synchronous_commit = on")
+		v.yellow("synchronous_commit is off, so a crash loses the last commits, and their number stays unknown", "set synchronous_commit = on")
 	}
 	if len(f.Relaxed) > 0 && needed > 0 {
 		v.yellow(strings.Join(f.Relaxed, ", ")+" lower synchronous_commit, so their writes may be lost", "reset synchronous_commit for them")

@@ -35,6 +35,8 @@ const (
 type commit struct {
 	time time.Time
 	by   author
+	// twoPhase stands for a PREPARE without its end, or a ROLLBACK PREPARED without its PREPARE. Both were acknowledged. It has no time.
+	twoPhase bool
 }
 
 // commitReader finds the commits in the output of pg_waldump.
@@ -42,6 +44,8 @@ type commitReader struct {
 	// tokenTable is the file of pentad.token, as database/file.
 	tokenTable string
 	running    map[string]author
+	// halves has the transactions for which only one of these two records was read.
+	halves map[string]bool
 }
 
 // read returns the commit in a line, if there is one. A transaction counts as an application's, unless its records show otherwise.
@@ -63,6 +67,17 @@ func (r *commitReader) read(line string) (commit, bool) {
 	c := commit{by: r.running[xid]}
 	if kind == "COMMIT" || kind == "ABORT" || kind == "PREPARE" {
 		delete(r.running, xid)
+	}
+	if strings.HasSuffix(kind, "_PREPARED") {
+		xid, _, _ = strings.Cut(strings.TrimSpace(rest), ":")
+	}
+	if kind == "PREPARE" || kind == "ABORT_PREPARED" && !r.halves[xid] {
+		if r.halves == nil {
+			r.halves = map[string]bool{}
+		}
+		r.halves[xid] = true
+	} else if strings.HasSuffix(kind, "_PREPARED") {
+		delete(r.halves, xid)
 	}
 	if kind != "COMMIT" && kind != "COMMIT_PREPARED" {
 		return commit{}, false
@@ -128,6 +143,9 @@ func (d *Driver) commits(ctx context.Context, own *survey, from, to lsn, lock *o
 			}
 		}
 	}, nil)
+	for range reader.halves {
+		more = more && each(commit{by: byApplication, twoPhase: true})
+	}
 	if !more {
 		return nil
 	}

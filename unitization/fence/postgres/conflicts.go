@@ -21,10 +21,11 @@ type replay struct {
 }
 
 // replaySQL is an SQL expression. PostgreSQL names the blockers only for a lock. For the other conflicts, each session that could be one
-// counts: https://www.postgresql.org/docs/current/hot-standby.html#HOT-STANDBY-CONFLICT.
+// counts: https://www.postgresql.org/docs/current/hot-standby.html#HOT-STANDBY-CONFLICT. pg_blocking_pids returns nothing for the startup process.
 const replaySQL = `(SELECT json_build_object('Paused', CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, 'Event', s.wait_event,
 	'Blockers', ARRAY(SELECT a.pid FROM pg_stat_activity a WHERE a.backend_type = 'client backend' AND a.usename <> current_user AND CASE
-		WHEN s.wait_event_type = 'Lock' THEN a.pid = ANY (pg_blocking_pids(s.pid))
+		WHEN s.wait_event_type = 'Lock' THEN a.pid IN (SELECT held.pid FROM pg_locks held JOIN pg_locks wanted USING (database, relation)
+			WHERE held.granted AND NOT wanted.granted AND wanted.pid = s.pid)
 		WHEN s.wait_event = 'RecoveryConflictSnapshot' THEN a.backend_xmin IS NOT NULL
 		WHEN s.wait_event IN ('BufferPin', 'BufferCleanup', 'RecoveryConflictTablespace') THEN a.xact_start IS NOT NULL END))
 	FROM pg_stat_activity s WHERE s.backend_type = 'startup')`

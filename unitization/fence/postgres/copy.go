@@ -21,6 +21,11 @@ var ownFiles = []string{"*.conf", "*.crt", "*.key", "*.pem", "*.crl", "conf.d/*.
 // The backup goes into a folder inside the data folder, because the data folder is often a mount point, and its parent may be read-only. Data
 // that is still whole stays until pg_basebackup has succeeded (rule 29 of stores).
 func (d *Driver) copy(ctx context.Context, step fence.Step, from fence.Member) error {
+	release, err := d.awaitTurn(ctx, step, from)
+	if err != nil {
+		return err
+	}
+	defer release()
 	step.Doing("copy", "")
 	conninfo, err := d.conninfo(from, sessionName)
 	if err != nil {
@@ -58,6 +63,7 @@ func (d *Driver) copy(ctx context.Context, step fence.Step, from fence.Member) e
 	if err := run(d.program(ctx, "pg_basebackup", args...), step.Lock, nil, reportProgress(step, "copy")); err != nil {
 		return errors.Join(err, discardStaging())
 	}
+	release()
 	step.Doing("replace", "")
 	if err := d.notes.change(func(n *notes) { n.Damaged = true }); err != nil {
 		return err

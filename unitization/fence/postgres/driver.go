@@ -45,6 +45,8 @@ type Driver struct {
 	// tools is the major version of pg_rewind, once it is known.
 	tools string
 	lag   lagMeter
+	// startable is the last time at which Inspect found the files of the configuration valid.
+	startable time.Time
 	// admitted has the last time at which the member at an address accepted a replication connection.
 	admitted map[string]time.Time
 }

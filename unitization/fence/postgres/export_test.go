@@ -8,5 +8,8 @@ func (d *Driver) Break(rule int) {
 		acknowledgesEarly: rule == 5}
 }
 
+// TryTurn takes the lock of a copy with a connection, and sends no heartbeat.
+var TryTurn = tryTurn
+
 // StandbyName returns the name of a member under a token.
 func (d *Driver) StandbyName(member string, token uint64) string { return d.standbyName(member, token) }

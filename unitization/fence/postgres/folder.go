@@ -141,6 +141,8 @@ type lockFile struct {
 	address string
 	// ready says that the server has accepted connections.
 	ready bool
+	// stopping says that it has begun to shut down.
+	stopping bool
 }
 
 func (f dataFolder) lockFile() (lockFile, bool) {
@@ -157,6 +159,7 @@ func parseLockFile(content string) (lock lockFile) {
 	}
 	lock.started, _ = strconv.ParseInt(lines[2], 10, 64)
 	lock.ready = strings.TrimSpace(lines[7]) == "ready"
+	lock.stopping = strings.TrimSpace(lines[7]) == "stopping"
 	host := strings.TrimSpace(lines[5])
 	switch host {
 	case "*", "0.0.0.0":

@@ -190,3 +190,11 @@ func (w world) expectLoss(member string, transactions uint64, uncounted string) 
 		w.t.Errorf("%s reports %+v, want %d transactions and the reason %q", member, got, transactions, uncounted)
 	}
 }
+
+// restartCleanly restarts a member as its unit does, and gives it the order in force.
+func (w world) restartCleanly(member string, order fence.Order) {
+	w.t.Helper()
+	w.Must(w.Node(member).Server.Stop(w.t.Context(), syscall.SIGINT))
+	w.Must(w.Node(member).Restart(w.t.Context()))
+	w.Give(order, member)
+}

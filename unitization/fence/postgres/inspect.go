@@ -23,6 +23,8 @@ const (
 	inspectLimit = 2 * time.Second
 	// admittedFor is how long Inspect trusts that another member accepts replication connections.
 	admittedFor = 5 * time.Minute
+	// startableFor is how long it trusts that the server's configuration files are valid.
+	startableFor = 10 * time.Second
 )
 
 var majorVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
@@ -86,7 +88,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	}
 	f.Raised, evidence.Settings = d.notes.read().Raised, agreed(f.Settings)
 	tools, errTools := d.toolsVersion(ctx)
-	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f))
+	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f, d.wouldStart(ctx, f.Open)))
 	uses, errUnlogged := d.unlogged.measure(d.data)
 	add(checkConflicts(f), checkConnections(f.Connections, d.config.role()), checkUnlogged(f, uses, errUnlogged))
 	if task.Self == "" {
@@ -121,6 +123,27 @@ func (d *Driver) facts(ctx context.Context) (f facts, err error) {
 	defer cancel()
 	err = d.ask(ctx, factsTables+factsSQL, &f)
 	return f, err
+}
+
+// wouldStart returns an error if a primary's configuration files have a mistake. The running server ignores it, but a fence restarts the server.
+func (d *Driver) wouldStart(ctx context.Context, open bool) error {
+	d.mu.Lock()
+	last := d.startable
+	d.mu.Unlock()
+	if !open || time.Since(last) < startableFor {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	_, err := d.configured(ctx, "port")
+	if err == nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.startable = time.Now()
+	} else if ctx.Err() == nil { // after a timeout, the next call tries again
+		return errors.Unwrap(err)
+	}
+	return nil
 }
 
 // admits returns an error unless a member accepts replication connections from this one. A wrong pg_hba.conf would otherwise show only after

@@ -37,7 +37,9 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *s
 	if loss.Bytes > 0 {
 		step.Doing("count loss", size(loss.Bytes))
 		err := d.commits(ctx, own, fork, own.end, step.Lock, func(c commit) bool {
-			if c.by == byApplication {
+			if c.twoPhase {
+				loss.Transactions++
+			} else if c.by == byApplication {
 				if loss.Transactions++; loss.First.IsZero() {
 					loss.First = c.time
 				}
@@ -59,6 +61,13 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *s
 	if wasPrimary {
 		if why := incomplete(&own.wal, &source.wal, fork, noted); why != "" {
 			loss.Token, loss.Uncounted = noted.Opened.Token, why
+		} else if noted.Ending != flushed && loss.Uncounted == "" {
+			var unflushed bool
+			if err := d.ask(ctx, "SELECT "+commitsUnflushed, &unflushed); err != nil {
+				return err
+			} else if unflushed {
+				loss.Uncounted = "the server has crashed, and synchronous_commit is off for it, a role or a database, so its WAL may lack the last commits"
+			}
 		}
 	}
 	return recordLoss(step, loss)
@@ -154,7 +163,7 @@ func (d *Driver) lastCommit(ctx context.Context, own *survey, before lsn) (last 
 	for window := lsn(firstSearch); window <= maxSearch; window *= 8 {
 		from := max(before-min(window, before), own.oldest)
 		err = d.commits(ctx, own, from, before, nil, func(c commit) bool {
-			if c.by != byMaintenance {
+			if c.by != byMaintenance && !c.twoPhase {
 				last = c.time
 			}
 			return true

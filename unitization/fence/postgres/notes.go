@@ -23,6 +23,8 @@ type notes struct {
 	Opened promotion `json:"opened,omitzero"`
 	// Timeline is the last timeline that the member has begun.
 	Timeline uint32 `json:"timeline,omitempty"`
+	// Ending says whether the WAL was flushed when the member stopped writing after that promotion. It is empty until that is known.
+	Ending string `json:"ending,omitempty"`
 	// Damaged says that a rewind or a copy has begun to change the data folder, and has not ended. Only a new copy repairs that.
 	Damaged bool `json:"damaged,omitempty"`
 	// Rewound is the address of the source of a rewind, until the server first answers. Before that, it can't follow any other member.

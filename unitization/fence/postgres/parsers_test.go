@@ -74,7 +74,7 @@ func FuzzCommitReader(f *testing.F) {
 func TestALockFileIsReadWhileTheServerWritesIt(t *testing.T) {
 	for host, address := range map[string]string{"*": "127.0.0.1:5433", "::": "[::1]:5433", "db1": "db1:5433", "": ""} {
 		content := "42\n/data\n1700000000\n5433\n/run/postgresql\n" + host + "\n  1 2\nready   \n"
-		if got, want := parseLockFile(content), (lockFile{42, 1700000000, address, true}); got != want {
+		if got, want := parseLockFile(content), (lockFile{42, 1700000000, address, true, false}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 		for n := range strings.Index(content, "ready") + 4 {

@@ -103,6 +103,9 @@ func (d *Driver) prepareRun(ctx context.Context) (args []string, err error) {
 	wrote := d.notes.read().Wrote
 	// A fence would have made this member a standby. So no switchover has counted its position since it last wrote.
 	stoppedPrimary := wrote && found.state == stopped
+	if stoppedPrimary {
+		d.noteEnding(flushed)
+	}
 	required, err := d.prepareLimits(ctx, stoppedPrimary)
 	if err != nil {
 		return nil, err
@@ -110,8 +113,9 @@ func (d *Driver) prepareRun(ctx context.Context) (args []string, err error) {
 	for _, setting := range required {
 		args = append(args, "-c", setting)
 	}
-	// Another member may have become the primary meanwhile (rule 36 of stores).
-	if wrote && !d.fencing.Load() {
+	// Another member may have become the primary meanwhile, and a standby can have lost writes too (rule 36 of stores). A standby that no order
+	// has reached yet serves reads as before its adoption.
+	if (wrote || d.notes.read().Primary != tenure{}) && !d.fencing.Load() {
 		if err := d.override(serializable, readsMarker); err != nil {
 			return nil, err
 		}

@@ -48,7 +48,7 @@ func (d *Driver) mayOpen() bool {
 		return true
 	}
 	found, err := d.data.control()
-	return lock.ready && (err != nil || !found.standby())
+	return (lock.ready || lock.stopping) && (err != nil || !found.standby())
 }
 
 // shut makes sure that the server runs as a standby, and answers.
@@ -80,6 +80,11 @@ func (d *Driver) stop(ctx context.Context, signal syscall.Signal) error {
 
 // start starts the server unless it runs, and waits until it answers.
 func (d *Driver) start(ctx context.Context, step fence.Step) (open bool, err error) {
+	if lock, _ := d.data.lockFile(); lock.stopping && lock.pid == d.site.Server.PID() { // an interrupted drain would wait for the last session
+		if err := d.stop(ctx, syscall.SIGQUIT); err != nil {
+			return false, err
+		}
+	}
 	for range 2 {
 		if d.site.Server.PID() == 0 {
 			step.Doing("restart", "")
@@ -136,6 +141,7 @@ func (d *Driver) await(ctx context.Context, step fence.Step) (open bool, err err
 // checkpoint says that nothing runs. Only the member that wrote the end of the WAL may add one.
 func (d *Driver) recoverAlone(ctx context.Context, step fence.Step) error {
 	step.Doing("recover", "")
+	d.noteEnding(crashed) // afterwards, the data directory looks as after a clean shutdown
 	if err := d.stop(ctx, syscall.SIGQUIT); err != nil {
 		return err
 	}

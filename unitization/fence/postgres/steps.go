@@ -28,6 +28,9 @@ func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 		d.shortenRestart(ctx, step)
 		d.fencing.Store(true)
 		defer d.fencing.Store(false)
+		if err := d.drain(ctx, step); err != nil {
+			return err
+		}
 	}
 	if err := d.shut(ctx, step); err != nil {
 		return err
@@ -209,7 +212,7 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	}
 	lock, _ := d.data.lockFile()
 	err = d.notes.change(func(n *notes) {
-		n.Wrote, n.Replaced = true, false
+		n.Wrote, n.Replaced, n.Ending = true, false, ""
 		n.Opened, n.Primary = promotion{step.Order.Token, pid, lock.started}, tenure{step.Self, step.Order.Token}
 	})
 	if err != nil {
