@@ -11,19 +11,17 @@ import (
 )
 
 func newKeeperCommand(name string) *cobra.Command {
-	var cmd *cobra.Command
-	cmd = processCommand(name, "Run the keeper of a store's member: it starts the database, and carries out the orders of switchovers",
-		func(config keeper.Config, log *slog.Logger) (*keeper.Keeper, error) {
-			if err := config.BecomeUser(); err != nil {
-				return nil, err
-			}
-			return keeper.New(config, cmd.Flags().Args(), log)
+	cmd := configuredCommand(name, "Run the keeper of a store's member: it starts the database, and carries out the orders of switchovers",
+		func(cmd *cobra.Command, path string, log *slog.Logger) error {
+			return keeper.Serve(cmd.Context(), path, cmd.Flags().Args(), log)
 		})
 	cmd.Use += " [-- COMMAND...]"
 	cmd.Long += `
 
 COMMAND starts the database's server in the foreground. The drivers quorum and patroni take none, because something else manages
-their servers. The database starts closed, and ends with the keeper. See docs/guides/connect/stores/keeper.md.`
+their servers. The database starts closed, and ends with this process. The keeper itself is a child process, which is restarted
+if it crashes. SIGHUP replaces it by the program and the configuration that are now on disk, while the database goes on.
+See docs/guides/connect/stores/keeper.md.`
 	cmd.Example = "  pentad keeper --config /etc/pentad/keeper.yaml -- /usr/lib/postgresql/15/bin/postgres -D /var/lib/postgresql/15/main"
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {

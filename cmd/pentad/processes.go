@@ -81,6 +81,28 @@ type enroller interface {
 
 // processCommand returns a command that runs a process with the given configuration file until it is stopped.
 func processCommand[C any, P validated[C], R runner](name, short string, build func(C, *slog.Logger) (R, error)) *cobra.Command {
+	return configuredCommand(name, short, func(cmd *cobra.Command, path string, log *slog.Logger) error {
+		var config C
+		if err := process.LoadConfig(path, P(&config)); err != nil {
+			return err
+		}
+		if joins, ok := any(&config).(enroller); ok {
+			if err := joins.Enrol(cmd.Context(), log); cmd.Context().Err() != nil {
+				return nil // stopped while it waited
+			} else if err != nil {
+				return err
+			}
+		}
+		p, err := build(config, log)
+		if err != nil {
+			return err
+		}
+		return p.Run(cmd.Context())
+	})
+}
+
+// configuredCommand returns a command with the flags and the log that all processes have. run gets the path of the configuration file.
+func configuredCommand(name, short string, run func(cmd *cobra.Command, path string, log *slog.Logger) error) *cobra.Command {
 	var path, level string
 	cmd := &cobra.Command{
 		Use:   name + " --config FILE",
@@ -106,22 +128,7 @@ Ctrl-C. Exit status: 0 stopped, 1 failed, 2 a wrong flag, file or folder (nothin
 			if path == "" {
 				return process.Usagef("--config must name the configuration file (see %s --help)", cmd.CommandPath())
 			}
-			var config C
-			if err := process.LoadConfig(path, P(&config)); err != nil {
-				return err
-			}
-			if joins, ok := any(&config).(enroller); ok {
-				if err := joins.Enrol(cmd.Context(), log); cmd.Context().Err() != nil {
-					return nil // stopped while it waited
-				} else if err != nil {
-					return err
-				}
-			}
-			p, err := build(config, log)
-			if err != nil {
-				return err
-			}
-			return p.Run(cmd.Context())
+			return run(cmd, path, log)
 		},
 	}
 	cmd.Flags().StringVar(&path, "config", "", "the configuration `file`")

@@ -38,6 +38,8 @@ release=${version//-/\~}
 package=pentad_${release}_$architecture.deb
 install -d -m 750 "$stage"/etc/pentad{,/server,/agent,/relay}
 install -D -m 755 -t "$stage/DEBIAN" ops/package/debian/{postinst,prerm}
+install -m 644 -t "$stage/DEBIAN" ops/package/debian/conffiles
+install -D -m 644 ops/package/debian/needrestart.conf "$stage/etc/needrestart/conf.d/pentad.conf"
 sed -e "s/@VERSION@/$release/" -e "s/@ARCHITECTURE@/$architecture/" ops/package/debian/control >"$stage/DEBIAN/control"
 find "$stage" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
 dpkg-deb --root-owner-group -Zxz --build "$stage" "$out/$package" >/dev/null

@@ -89,7 +89,19 @@ func TestPackages(t *testing.T) {
 			}
 		}
 	})
-	t.Run("only the keeper gets the signal that stops its unit", func(t *testing.T) {
+	t.Run("an upgrade restarts no database", func(t *testing.T) {
+		if text := read(t, "debian/postinst") + read(t, "debian/prerm"); regexp.MustCompile(`systemctl.*(restart|keeper|\*)`).MatchString(text) {
+			t.Errorf("the scripts must leave keepers alone:\n%s", text)
+		}
+		for file, want := range map[string]string{
+			"usr/lib/systemd/system/pentad-keeper@.service": "\nExecReload=", strings.TrimSpace(read(t, "debian/conffiles")): "^pentad-keeper",
+		} {
+			if !strings.Contains(read(t, filepath.Join(installed, file)), want) {
+				t.Errorf("%s lacks %q", file, want)
+			}
+		}
+	})
+	t.Run("only the fuse gets the signal that stops its unit", func(t *testing.T) {
 		text := read(t, filepath.Join(installed, "usr/lib/systemd/system/pentad-keeper@.service"))
 		if !strings.Contains(text, "\nKillMode=mixed\n") || regexp.MustCompile(`(?m)^\w+=.*pentad-agent`).MatchString(text) {
 			t.Errorf("the unit must have KillMode=mixed, and must not depend on the agent:\n%s", text)

@@ -22,9 +22,10 @@ var ErrNoData = errors.New("the data folder is empty")
 // has left in the server. The keeper reports an order only after its step has returned nil: a closed member may still be copying.
 type Database interface {
 	// Prepare runs before each start of the server. It checks the data folder, and makes sure that the server starts closed. If it returns
-	// an error, the server is not started.
+	// an error, the server is not started. A server outlives its keeper, so a new driver may find it running, even open, without any Prepare.
 	Prepare(context.Context) (Launch, error)
-	// Status returns whether the database accepts writes, and its position. It changes nothing.
+	// Status returns whether the database accepts writes, and its position. It changes nothing. In a reload, a second driver is built for this
+	// call while the first one still runs.
 	Status(context.Context) (open bool, at Position, err error)
 
 	// Fence makes the database refuse all writes, and stops its replication. The position then stands.

@@ -22,6 +22,7 @@ const (
 const (
 	checkStray   = "stray"   // the member has no writes that no order allowed
 	checkJournal = "journal" // the keeper can write its journal
+	checkReload  = "reload"  // the last reload has succeeded
 	checkDriver  = "driver"  // the driver's checks are up to date
 )
 
@@ -85,11 +86,15 @@ func (m *member) Findings(context.Context) (fence.Findings, error) {
 	if m.core.task != nil && m.core.task.HoldsPermit {
 		f.Checks = append(f.Checks, m.permitCheck())
 	}
+	if m.reloadFailure != "" {
+		add(checkReload, fence.Yellow, "the keeper runs its previous program and configuration, because a reload has failed: "+m.reloadFailure,
+			"correct what the error names, and reload again: a restart would use the files that have failed")
+	}
 	if journalErr != nil {
 		add(checkJournal, fence.Yellow, journalErr.Error()+"; the member can be fenced, but can't rejoin after a loss", "free space in the keeper's dataDir")
 	}
 	if now.Sub(m.inspected) > stepLimit {
-		add(checkDriver, fence.Red, "the driver's checks hang, so their results are old", "check the database's disk, then restart the keeper")
+		add(checkDriver, fence.Red, "the driver's checks hang, so their results are old", "check the database's disk, then reload the keeper")
 	}
 	return f, nil
 }
@@ -117,7 +122,7 @@ func (m *member) orderCheck(now time.Time) fence.Check {
 	case m.failure != nil:
 		return check(fence.Red, fmt.Sprintf("%s fails: %v", task.Action(), m.failure), readLog)
 	case m.job != nil && now.Sub(m.job.progressed) >= stepLimit:
-		return check(fence.Red, "the driver may hang: "+m.doing(), "check the database's disk and the keeper's log; a restart of the keeper closes the member")
+		return check(fence.Red, "the driver may hang: "+m.doing(), "check the database's disk and the keeper's log; a reload of the keeper repeats the step, and a restart closes the member")
 	default:
 		return check(fence.Yellow, task.Action().String()+" is under way", "wait until it has ended")
 	}

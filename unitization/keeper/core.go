@@ -142,6 +142,9 @@ func (c *core) fenceFirst(calls ...fence.Action) []fence.Action {
 
 func (c *core) planOpen(t fence.Task, at *fence.Position) plan {
 	if err := c.checkClaim(t, at); err != nil && !c.broken.noClaim.Active() {
+		if c.mark.Claim == claimNone { // the Follow that took the claim may have been cut off before it closed the member
+			return plan{calls: c.fenceFirst(), refusal: err}
+		}
 		return plan{refusal: err}
 	}
 	m := &c.mark

@@ -73,6 +73,7 @@ func (l *life) call(ctx context.Context, action fence.Action, s fence.Step, effe
 			return errNoServer
 		}
 		l.open, l.byOrder = l.open && action == fence.Open, l.byOrder && action == fence.Open
+		l.promoting = false
 		return effect()
 	}); err != nil {
 		return err
@@ -131,7 +132,7 @@ func (l *life) repair(ctx context.Context, s fence.Step) error {
 	var loss fence.Loss
 	damaged, empty := false, false
 	if err := l.act(func() error {
-		l.entitled, l.open, l.byOrder = false, false, false
+		l.entitled, l.open, l.byOrder, l.promoting = false, false, false, false
 		loss, damaged = fence.Loss{Token: l.epoch, Transactions: l.own}, l.damaged
 		empty, l.empty = l.empty, false
 		return nil

@@ -49,7 +49,11 @@ func newMachine(self string) *machine {
 }
 
 func (w *machine) task(o fence.Order) fence.Task {
-	return fence.Task{Order: o, Self: w.self, Driver: "model", HoldsPermit: w.holdsPermit, Members: []fence.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	t := fence.Task{Order: o, Self: w.self, Driver: "model", HoldsPermit: w.holdsPermit, Members: []fence.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	if w.maintained {
+		t.Maintenance, t.Urgent = time.Unix(1e9, 0).UTC(), w.urgent && o.UID != ""
+	}
+	return t
 }
 
 // carry brings an order to the keeper, and waits for its answer. It checks that the answer, and the member's status, are true.
@@ -61,6 +65,7 @@ func (w *machine) carry(o fence.Order, wait time.Duration) (fence.State, error) 
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
+	defer context.AfterFunc(w.keeper.alive, cancel)()
 	state, err := w.keeper.member.Carry(ctx, w.task(o))
 	if err == nil {
 		w.checkReport(o, state, true)
@@ -85,7 +90,7 @@ func (w *machine) checkReport(o fence.Order, s fence.State, isAnswer bool) {
 	case mine.Obeyed(s) != nil && isAnswer:
 		w.violate("the answer to %s doesn't fit it: %+v", action, s)
 	case mine.Obeyed(s) != nil:
-	case done == nil || done.Token != o.Token || isAnswer && done.At(w.self) != action || w.open != s.Open:
+	case done == nil || done.Token != o.Token || isAnswer && done.At(w.self) != action || w.open != s.Open || w.promoting:
 		w.violate("%s was reported, but not carried out", action)
 	}
 }
@@ -116,8 +121,26 @@ func (w *machine) promoteByHand(protects func(followed, o fence.Order) bool) (di
 	return did
 }
 
+// checkClosedSoon follows a promotion by hand. A member whose order opens it may stay open for the rest of its permit.
+func (w *machine) checkClosedSoon() {
+	wait := 1200 * time.Millisecond
+	w.with(func() {
+		if o := w.newest; o != nil && o.Token == w.token && opens(o.At(w.self)) {
+			wait = max(wait, time.Until(w.deadline))
+		}
+	})
+	time.Sleep(wait)
+	w.with(func() {
+		if w.open && !w.byOrder && !w.keeper.dead {
+			w.violate("the database stays open against its order")
+		}
+	})
+}
+
 var faults = []event{
-	{"the keeper crashes", (*machine).boot},
+	{"the fuse is killed", (*machine).boot},
+	{"the keeper is replaced", func(w *machine) { w.replace(0) }},
+	{"no keeper runs for 6s", func(w *machine) { w.replace(6 * time.Second) }},
 	{"the server crashes", func(w *machine) { w.with(func() { w.endServer(fuse.Exit{Err: errors.New("killed")}) }) }},
 	{"the database restarts its processes", func(w *machine) { w.with(func() { w.open, w.byOrder = false, false }) }},
 	{"the servers decide a Fence that doesn't arrive", func(w *machine) { w.with(func() { w.intent = fence3 }) }},
@@ -132,17 +155,17 @@ var faults = []event{
 	}},
 	{"the database is promoted by hand", func(w *machine) {
 		if w.promoteByHand(func(followed, o fence.Order) bool { return o.UID == followed.UID }) {
-			time.Sleep(1200 * time.Millisecond)
-			w.with(func() {
-				if w.open && !w.byOrder && !w.keeper.dead {
-					w.violate("the database stays open against its order")
-				}
-			})
+			w.checkClosedSoon()
 		}
 	}},
 	{"the database is promoted by hand while no keeper runs", func(w *machine) {
 		w.promoteByHand(func(followed, o fence.Order) bool { return o == followed })
 		w.boot()
+	}},
+	{"the database is promoted by hand between two keepers", func(w *machine) {
+		w.promoteByHand(func(followed, o fence.Order) bool { return o == followed })
+		w.replace(0)
+		w.checkClosedSoon()
 	}},
 }
 
@@ -162,10 +185,25 @@ type story struct {
 	self    string
 	events  []event
 	crashAt int
+	setting
+}
+
+// setting says how a story's Store is declared, and what follows its crash.
+type setting struct {
+	// alone says that only the keeper dies. The next one starts after gap.
+	alone bool
+	gap   time.Duration
+	// maintained begins a maintenance after the first order, and urgent makes all switchovers Disasters.
+	noPermit, maintained, urgent bool
+}
+
+var settings = []setting{
+	{}, {alone: true}, {alone: true, gap: 6 * time.Second}, {alone: true, noPermit: true},
+	{alone: true, maintained: true}, {alone: true, maintained: true, urgent: true},
 }
 
 func (s story) String() string {
-	lines := []string{fmt.Sprintf("member %s, crash at point %d:", s.self, s.crashAt)}
+	lines := []string{fmt.Sprintf("member %s, crash at point %d, %+v:", s.self, s.crashAt, s.setting)}
 	for _, e := range s.events {
 		lines = append(lines, e.name)
 	}
@@ -176,18 +214,24 @@ func (s story) String() string {
 func (s story) play(t *testing.T, broken breakage) (violation string) {
 	synctest.Test(t, func(*testing.T) {
 		w := newMachine(s.self)
-		w.broken, w.crashAt = broken, s.crashAt
+		w.broken, w.crashAt, w.alone, w.holdsPermit, w.urgent = broken, s.crashAt, s.alone, !s.noPermit, s.urgent
 		w.boot()
 		defer w.shutDown()
 		for _, e := range s.events {
 			e.do(w)
 			dead := false
 			if w.with(func() { dead = w.keeper.dead }); dead {
-				w.boot()
+				w.replace(s.gap)
 			}
+			w.with(w.checkPermit)
+			w.maintained = s.maintained
 		}
-		w.with(func() { w.crashAt = 0 })
-		w.boot()
+		w.with(func() { w.crashAt, w.maintained = 0, false })
+		if s.alone {
+			w.replace(0)
+		} else {
+			w.boot()
+		}
 		other := map[bool]string{true: "b", false: "a"}[s.self == "a"]
 		for _, o := range []fence.Order{
 			order(fence.Open, other, 20, "s4", 4), order(fence.Fence, "", 21, "s5", 1), order(fence.CatchUp, s.self, 21, "s5", 2),
@@ -202,8 +246,8 @@ func (s story) play(t *testing.T, broken breakage) (violation string) {
 	return violation
 }
 
-// stories returns every pair of events, a crash at every point of three switchovers, and random stories. It mixes them, so that a search
-// soon meets each kind.
+// stories returns every pair of events, a crash at every point of three switchovers in each setting, and random stories. It mixes them,
+// so that a search soon meets each kind.
 func stories(random int) (all []story) {
 	first := brought(standing, time.Second)
 	// The agent repeats an order after a crash, and may bring the previous one late.
@@ -219,7 +263,11 @@ func stories(random int) (all []story) {
 			}
 		}
 		for point := range maxPoints {
-			all = append(all, story{self: self, events: history, crashAt: point})
+			for _, in := range settings {
+				all = append(all, story{self: self, events: history, crashAt: point, setting: in})
+			}
+			// The next keeper gets the next order, and never the interrupted one.
+			all = append(all, story{self: self, events: whole[1+len(faults):], crashAt: point, setting: setting{alone: true}})
 		}
 	}
 	hasty := events(0, 15*time.Millisecond, 35*time.Millisecond, time.Second)
@@ -227,6 +275,7 @@ func stories(random int) (all []story) {
 	r := rand.New(rand.NewPCG(1, 17))
 	for range random {
 		s := story{self: []string{"a", "a", "b", "c"}[r.IntN(4)], events: []event{first}, crashAt: r.IntN(maxPoints)}
+		s.setting = settings[r.IntN(len(settings))]
 		for at := 0; at < len(orders); at = max(at+r.IntN(14)-3, 0) { // orders mostly move on, but some are late and some are lost
 			s.events = append(s.events, orders[at])
 			if r.IntN(2) == 0 {
@@ -240,7 +289,7 @@ func stories(random int) (all []story) {
 }
 
 // maxPoints is above the number of points in the three switchovers.
-const maxPoints = 90
+const maxPoints = 135
 
 func TestTheStoriesCrashAtEveryPoint(t *testing.T) {
 	for _, self := range []string{"a", "b", "c"} {
@@ -259,7 +308,7 @@ func TestTheStoriesCrashAtEveryPoint(t *testing.T) {
 }
 
 func TestNoOrderOfEventsBreaksARule(t *testing.T) {
-	random, played := 300, 0
+	random, played := 600, 0
 	if suite.Soak() {
 		random = 100_000
 	}

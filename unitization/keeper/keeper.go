@@ -38,52 +38,71 @@ type Keeper struct {
 	dir       *process.DataDir
 	listeners process.Listeners
 	metrics   process.Metrics
-	// fuse is nil if something else manages the server, and permits if the configuration has neither agent.permits nor relays.
-	fuse    *fuse.Fuse
+	// parent is the fuse that has started this process. A keeper without one has its own fuse, if it runs the server.
+	parent *fuse.Parent
+	fuse   *fuse.Fuse
+	// permits is nil if the configuration has neither agent.permits nor relays.
 	permits *permitPaths
 	member  *member
 	link    *link.Server
 }
 
 // New opens the data folder and the listeners, and Run closes them. command starts the database's server. It must be empty for a driver whose
-// server something else manages. If New fails, it leaves nothing open.
-func New(config Config, command []string, log *slog.Logger) (_ *Keeper, err error) {
-	if err := config.Validate(); err != nil {
-		return nil, &process.UsageError{Err: err}
+// server something else manages. If New fails, it leaves nothing open. The server ends with this process: see Serve for one that goes on.
+func New(config Config, command []string, log *slog.Logger) (*Keeper, error) {
+	k, chosen, err := load(config, command, log)
+	if err == nil {
+		err = k.open(chosen, command)
 	}
-	chosen, err := config.chosen()
 	if err != nil {
 		return nil, err
 	}
+	return k, nil
+}
+
+// load is the part of New that may run beside another keeper of the same member.
+func load(config Config, command []string, log *slog.Logger) (_ *Keeper, chosen driver, err error) {
+	if err := config.Validate(); err != nil {
+		return nil, chosen, &process.UsageError{Err: err}
+	}
+	if chosen, err = config.chosen(); err != nil {
+		return nil, chosen, err
+	}
 	if err := chosen.checkCommand(command); err != nil {
-		return nil, err
+		return nil, chosen, err
 	}
 	k := &Keeper{config: config, log: log.With("store", config.Store, "center", config.Center), metrics: process.NewMetrics()}
+	if k.identity, err = identity.Load(config.Certificates); err != nil {
+		return nil, chosen, process.Usagef("certificates: %w", err)
+	}
+	if id, want := k.identity.ID(), link.Name(config.Store, config.Center); id.Role != identity.RoleWorkload || id.Name != want {
+		return nil, chosen, process.Usagef("certificates.cert: %s is for %s: it must be for workload/%s", config.Certificates.Cert, id.RoleName(), want)
+	}
+	return k, chosen, nil
+}
+
+// open is the part of New that needs the member for itself.
+func (k *Keeper) open(chosen driver, command []string) (err error) {
 	defer func() {
 		if err != nil {
 			k.close()
 		}
 	}()
-	if k.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, process.Usagef("certificates: %w", err)
-	}
-	if id, want := k.identity.ID(), link.Name(config.Store, config.Center); id.Role != identity.RoleWorkload || id.Name != want {
-		return nil, process.Usagef("certificates.cert: %s is for %s: it must be for workload/%s", config.Certificates.Cert, id.RoleName(), want)
-	}
+	config := k.config
 	if k.dir, err = process.OpenDataDir(config.DataDir, "keeper "+config.Store+"."+config.Center); err != nil {
-		return nil, err
+		return err
 	}
 	if err := k.listen(); err != nil {
-		return nil, err
+		return err
 	}
 	if err := k.assemble(chosen, command); err != nil {
-		return nil, err
+		return err
 	}
 	k.metrics.MustRegister(append(k.member.collectors(), k.identity.Gauge())...)
 	k.link, err = link.NewServer(link.ServerConfig{
 		Store: config.Store, Member: config.Center, Agent: config.Agent.Cluster, Identity: k.identity, Keeper: k.member, Log: k.log,
 	})
-	return k, err
+	return err
 }
 
 func (k *Keeper) listen() (err error) {
@@ -105,31 +124,23 @@ func (k *Keeper) assemble(chosen driver, command []string) (err error) {
 	p := parts{
 		core:    core{store: config.Store, self: config.Center, driver: chosen.name, elects: chosen.elects},
 		journal: openJournal(path(journalName), k.log), resolved: path(resolvedName), startFile: path(startName), agent: "agent/" + config.Agent.Cluster,
-		permits: &permits{store: config.Store, self: config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)},
-		log:     k.log, metrics: newMetrics(),
+		permits: k.newPermits(), log: k.log, metrics: newMetrics(),
 		build: func(site fence.Site) (fence.Database, error) {
-			site.Folder = path(driverName)
-			if err := os.MkdirAll(site.Folder, 0o700); err != nil {
+			if err := os.MkdirAll(path(driverName), 0o700); err != nil {
 				return nil, err
 			}
-			db, err := chosen.build(site)
-			if err != nil {
-				return nil, process.Usagef("%s: %w", chosen.name, err)
-			}
-			return db, nil
+			return k.buildDriver(chosen, site)
 		},
 	}
-	if chosen.dataDir != nil {
-		if k.fuse, err = fuse.New(fuse.Config{Folder: config.DataDir, DataDir: chosen.dataDir(), Halt: chosen.halt}); err != nil {
-			return err
-		}
-		p.fuse, p.permits.timer, p.command = k.fuse, k.fuse, command
+	if err := k.attach(chosen, &p); err != nil {
+		return err
 	}
+	p.permits.timer, p.command = p.fuse, command
 	if p.core.mark, p.lock, err = openMark(path(tokenName)); err != nil {
 		return &process.UsageError{Err: err}
 	}
-	if k.fuse != nil && len(config.Agent.Permits)+len(config.Relays) > 0 {
-		if k.permits, err = k.dialPermits(p.permits); err != nil {
+	if p.fuse != nil && len(config.Agent.Permits)+len(config.Relays) > 0 {
+		if k.permits, err = k.dialPermits(p.permits, k.metrics); err != nil {
 			return err
 		}
 		p.permits.client = k.permits
@@ -138,10 +149,42 @@ func (k *Keeper) assemble(chosen driver, command []string) (err error) {
 	return err
 }
 
+// attach sets the parts that come from the fuse.
+func (k *Keeper) attach(chosen driver, p *parts) (err error) {
+	config, runsServer := fuse.Config{Folder: k.config.DataDir, Halt: chosen.halt}, chosen.dataDir != nil
+	if runsServer {
+		config.DataDir = chosen.dataDir()
+	}
+	switch {
+	case k.parent != nil:
+		if p.remember = k.parent.Remember; runsServer {
+			p.fuse = k.parent
+		}
+		p.left, err = k.parent.Attach(config)
+	case runsServer:
+		k.fuse, err = fuse.New(config)
+		p.fuse = k.fuse
+	}
+	return err
+}
+
+func (k *Keeper) newPermits() *permits {
+	return &permits{store: k.config.Store, self: k.config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)}
+}
+
+func (k *Keeper) buildDriver(chosen driver, site fence.Site) (fence.Database, error) {
+	site.Folder = filepath.Join(k.config.DataDir, driverName)
+	db, err := chosen.build(site)
+	if err != nil {
+		return nil, process.Usagef("%s: %w", chosen.name, err)
+	}
+	return db, nil
+}
+
 // Run runs the keeper until ctx ends. It returns when the database's server and everything else has stopped.
 func (k *Keeper) Run(ctx context.Context) error {
 	defer k.close()
-	k.log.Info("keeper started", "id", k.identity.ID().String(), "address", k.listeners["grpc"].Addr().String())
+	k.log.Info("keeper started", "id", k.identity.ID().String(), "address", k.listeners["grpc"].Addr().String(), "version", process.Version())
 	// Permits go on while the server stops, or the fuse would cut its clean shutdown short.
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -150,17 +193,32 @@ func (k *Keeper) Run(ctx context.Context) error {
 		defer stop()
 		return k.member.run(ctx)
 	})
-	group.Go(func() error { return k.identity.Run(serving, k.log) })
-	group.Go(func() error { return k.link.Serve(serving, k.listeners["grpc"]) })
+	serve := func(part func() error) {
+		group.Go(func() error {
+			err := part()
+			if err != nil && k.parent != nil { // the keeper's own failure must not stop the database
+				k.parent.Fail(err)
+			}
+			return err
+		})
+	}
+	if k.parent != nil {
+		group.Go(func() error {
+			k.heed(ctx)
+			return nil
+		})
+	}
+	serve(func() error { return k.identity.Run(serving, k.log) })
+	serve(func() error { return k.link.Serve(serving, k.listeners["grpc"]) })
 	if k.permits != nil {
-		group.Go(func() error { return k.permits.Run(serving) })
+		serve(func() error { return k.permits.Run(serving) })
 	}
 	if listener := k.listeners["admin"]; listener != nil {
 		admin := process.Admin{
 			Listener: listener, Metrics: k.metrics, Ready: k.member.ready, Status: k.status, Log: k.log,
 			Pages: map[string]http.HandlerFunc{"/primary": k.servePrimary},
 		}
-		group.Go(func() error { return admin.Run(serving) })
+		serve(func() error { return admin.Run(serving) })
 	}
 	return group.Wait()
 }
@@ -190,6 +248,8 @@ type Status struct {
 	Error  string      `json:"error,omitempty"`
 	// Maintenance is the start of the member's maintenance. It is missing outside one.
 	Maintenance time.Time `json:"maintenance,omitzero"`
+	// KeeperPID is the id of the keeper's own process. It changes with each reload.
+	KeeperPID int `json:"keeperPid"`
 	// PID is the id of the server's process, if the keeper runs one now.
 	PID int `json:"pid,omitempty"`
 	// Fuse is the time that the server has left unless a permit arrives. It is missing while the fuse is not set.
@@ -202,10 +262,10 @@ type Status struct {
 
 func (k *Keeper) status() any {
 	m := k.member
-	s := Status{Version: process.Version(), Identity: k.identity.ID().String(), Expires: k.identity.Expires()}
+	s := Status{Version: process.Version(), KeeperPID: os.Getpid(), Identity: k.identity.ID().String(), Expires: k.identity.Expires()}
 	s.Findings, _ = m.Findings(context.Background()) // it fails only before the first check
-	if k.fuse != nil {
-		s.PID = k.fuse.PID()
+	if m.server != nil {
+		s.PID = m.server.PID()
 	}
 	if left, armed := m.permits.left(); armed {
 		s.Fuse = left.Round(time.Millisecond).String()

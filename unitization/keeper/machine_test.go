@@ -22,6 +22,8 @@ const (
 	tick = 10 * time.Millisecond
 	// orphanLife is how long the program of a step outlives its keeper.
 	orphanLife = 300 * time.Millisecond
+	// promotionLife is how long the server takes for a promotion whose keeper has died. The next keeper may begin a step before that.
+	promotionLife = orphanLife + 15*time.Millisecond
 )
 
 var errDead = errors.New("the keeper is dead")
@@ -31,8 +33,10 @@ var errDead = errors.New("the keeper is dead")
 type machine struct {
 	self        string
 	holdsPermit bool
-	broken      breakage
-	resolved    string
+	// maintained and urgent go into the Tasks.
+	maintained, urgent bool
+	broken             breakage
+	resolved           string
 	// before is called at the start of each call of the driver. Its error fails the call.
 	before func(context.Context, fence.Action, fence.Step) error
 
@@ -54,6 +58,8 @@ type machine struct {
 	// own is the number of writes that the other members lack. protects reports whether an order must not remove them.
 	own      uint64
 	protects func(fence.Order) bool
+	// promoting says that the server will open without a further call.
+	promoting bool
 	// entitled says that an order may open the database.
 	entitled bool
 	// newest is the order of the last call. completed is the order whose last call has taken effect since the server's start.
@@ -66,13 +72,17 @@ type machine struct {
 	deadline time.Time
 	fires    *time.Timer
 	byOrder  bool
+	note     fuse.Note
+	// expired says that the timer has ended the last server.
+	expired bool
 
 	// The agent. permitEnds has the end of the last permit for this member, by token.
 	intent     fence.Order
 	noPermits  bool
 	permitEnds map[uint64]time.Time
 
-	// The keeper dies at the point crashAt.
+	// The keeper dies at the point crashAt. Unless alone is set, the fuse and the server end with it.
+	alone           bool
 	points, crashAt int
 	keeper          *life
 	violation       string
@@ -83,8 +93,11 @@ type life struct {
 	*machine
 	member *member
 	stop   func()
-	born   time.Time
-	site   fence.Site
+	// alive ends when the keeper dies, and with it the calls to the keeper.
+	alive context.Context
+	end   context.CancelFunc
+	born  time.Time
+	site  fence.Site
 	// dead and step are guarded by the machine's lock. step is the running call, or nil.
 	dead bool
 	step *fence.Step
@@ -102,10 +115,31 @@ func (w *machine) with(f func()) {
 	f()
 }
 
-// boot starts a keeper, after the previous one has died.
+// boot starts a fuse and a keeper, after the previous ones have died.
 func (w *machine) boot() {
 	w.shutDown()
+	w.startKeeper()
+}
+
+// replace kills the keeper alone, and starts the next one after a gap. A reload ends a keeper in the same way.
+func (w *machine) replace(gap time.Duration) {
+	w.with(w.keeper.die)
+	w.keeper.stop()
+	time.Sleep(gap)
+	w.with(w.checkPermit)
+	w.startKeeper()
+}
+
+// checkPermit requires that an order has opened the database for no longer than a permit for this member lasts.
+func (w *machine) checkPermit() {
+	if w.open && w.byOrder && w.holdsPermit && (w.deadline.IsZero() || time.Now().After(w.deadline)) {
+		w.violate("the database is open without a fuse that fits its permit")
+	}
+}
+
+func (w *machine) startKeeper() {
 	l := &life{machine: w, born: time.Now()}
+	l.alive, l.end = context.WithCancel(context.Background())
 	log := slog.New(slog.DiscardHandler)
 	p := parts{
 		core: core{store: "orders", self: w.self, driver: "model", broken: w.broken}, lock: l.lock, journal: newJournal(l.writeJournal),
@@ -119,6 +153,10 @@ func (w *machine) boot() {
 	var err error
 	w.with(func() {
 		w.keeper = l
+		p.remember, p.left = lifeFuse{l}.remember, fuse.State{Note: w.note, Deadline: w.deadline, Expired: w.expired && w.exit == nil}
+		if w.exit != nil {
+			p.left.Exit = w.exit
+		}
 		p.core.mark, err = decodeMark(w.payload)
 	})
 	if err == nil {
@@ -145,10 +183,13 @@ func (w *machine) boot() {
 	}
 }
 
-// shutDown kills the keeper, and waits for its goroutines.
+// shutDown kills the fuse and the keeper, and waits for the keeper's goroutines.
 func (w *machine) shutDown() {
 	if l := w.keeper; l != nil {
-		w.with(l.die)
+		w.with(func() {
+			l.die()
+			w.endFuse()
+		})
 		l.stop()
 	}
 }
@@ -158,18 +199,40 @@ func (l *life) die() {
 		return
 	}
 	l.dead, l.locked = true, false
+	l.end()
 	if l.step != nil {
 		l.orphanEnd, l.orphanLocks = time.Now().Add(orphanLife), l.step.Lock != nil
 	}
-	l.setFuse(time.Time{})
-	l.endServer(fuse.Exit{Err: errDead})
+	if l.exit == nil {
+		return
+	}
+	l.exit <- fuse.Exit{Err: errDead} // this only ends the dead keeper's goroutine
+	l.exit = make(chan fuse.Exit, 1)
+	if l.step != nil && l.calls[len(l.calls)-1] == fence.Open.String() && !l.open {
+		l.promoting = true
+		time.AfterFunc(promotionLife, func() {
+			l.with(func() {
+				if l.promoting {
+					l.promoting, l.open, l.byOrder, l.own, l.protects = false, true, true, 3, nil
+					l.checkPermit()
+				}
+			})
+		})
+	}
+}
+
+func (w *machine) endFuse() {
+	w.setFuse(time.Time{})
+	w.endServer(fuse.Exit{Err: errDead})
+	w.note, w.expired = fuse.Note{}, false
 }
 
 func (w *machine) endServer(how fuse.Exit) {
 	if w.exit != nil {
 		w.exit <- how
+		w.expired = errors.Is(how.Err, fuse.ErrExpired)
 	}
-	w.exit, w.open, w.byOrder, w.completed = nil, false, false, nil
+	w.exit, w.open, w.byOrder, w.promoting, w.completed = nil, false, false, false, nil
 }
 
 // act runs f under the lock, unless the keeper is dead.
@@ -182,17 +245,22 @@ func (l *life) act(f func() error) error {
 	return f()
 }
 
+// point lets the keeper die if its time has come. The caller holds the lock.
+func (l *life) point() error {
+	if l.points++; l.points != l.crashAt {
+		return nil
+	}
+	if l.die(); !l.alone {
+		l.endFuse()
+	}
+	return errDead
+}
+
 // slowly runs f between two points. Each takes a tick, and the keeper may die at each.
 func (l *life) slowly(f func() error) error {
 	point := func() error {
 		time.Sleep(tick)
-		return l.act(func() error {
-			if l.points++; l.points == l.crashAt {
-				l.die()
-				return errDead
-			}
-			return nil
-		})
+		return l.act(l.point)
 	}
 	if err := point(); err != nil {
 		return err
@@ -295,6 +363,17 @@ func (w *machine) setFuse(deadline time.Time) {
 	})
 }
 
+// remember has a point before and after the note.
+func (f lifeFuse) remember(note fuse.Note) {
+	_ = f.act(func() error {
+		if err := f.point(); err != nil {
+			return err
+		}
+		f.note = note
+		return f.point()
+	})
+}
+
 func (f lifeFuse) Set(deadline time.Time) error {
 	return f.act(func() error {
 		permitted := false
@@ -311,7 +390,7 @@ func (f lifeFuse) Set(deadline time.Time) error {
 
 func (f lifeFuse) Disarm() error {
 	return f.act(func() error {
-		if f.open && f.byOrder && f.holdsPermit {
+		if (f.open && f.byOrder || f.promoting) && f.holdsPermit {
 			f.violate("the fuse was disarmed while the database was open")
 		}
 		f.setFuse(time.Time{})

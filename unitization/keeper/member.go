@@ -20,8 +20,6 @@ const (
 	lookLimit = 2 * time.Second
 	// maxSilence is the number of failed looks in a row after which the member no longer counts as the primary.
 	maxSilence = 3
-	// stopLimit is how long the server may take to stop cleanly. The systemd unit allows 60 seconds.
-	stopLimit = 50 * time.Second
 )
 
 // The reasons why the keeper ends a running step.
@@ -49,6 +47,8 @@ type member struct {
 	agent   string
 	log     *slog.Logger
 	metrics metrics
+	// remember leaves a note for the next keeper. It is nil if the fuse ends with this one.
+	remember func(fuse.Note)
 	// wake and inspectNow have a value when the worker or the inspector should act.
 	wake, inspectNow chan struct{}
 
@@ -57,6 +57,11 @@ type member struct {
 	// stored is the mark on disk. synced says that this process wrote it, and so has seen its sync succeed.
 	stored mark
 	synced bool
+	// launch is the result of the last Prepare that succeeded, and handed what the fuse has for the next keeper.
+	launch fence.Launch
+	handed handover
+	// reloadFailure says why the last reload has failed, or is empty.
+	reloadFailure string
 	// era grows whenever a step may have changed the database. It shows that the answer to an earlier question is out of date.
 	era uint64
 	// job is what the worker does now, or nil.
@@ -95,6 +100,9 @@ type parts struct {
 	// fuse and command are nil if something else manages the server.
 	fuse    supervisor
 	command []string
+	// left is what the previous keeper under the same fuse has left. remember may be nil.
+	left     fuse.State
+	remember func(fuse.Note)
 	// build makes the driver. The Site lacks only its Folder.
 	build           func(fence.Site) (fence.Database, error)
 	resolved, agent string
@@ -107,7 +115,7 @@ func newMember(p parts) (_ *member, err error) {
 	m := &member{
 		permits: p.permits, journal: p.journal, lock: p.lock, resolved: p.resolved, startFile: p.startFile, agent: p.agent, log: p.log, metrics: p.metrics,
 		wake: make(chan struct{}, 1), inspectNow: make(chan struct{}, 1), changed: make(chan struct{}), roleChanged: make(chan struct{}),
-		core: p.core, stored: p.core.mark, role: link.Role{Token: p.core.mark.Order.Token},
+		remember: p.remember, core: p.core, stored: p.core.mark, role: link.Role{Token: p.core.mark.Order.Token},
 		retry:   schedule{pauses: backoff.Backoff{First: 50 * time.Millisecond, Longest: time.Second}},
 		restart: schedule{pauses: backoff.Backoff{First: 100 * time.Millisecond, Longest: 5 * time.Second}},
 		resave:  schedule{pauses: backoff.Backoff{First: time.Second, Longest: 5 * time.Second}},
@@ -120,7 +128,7 @@ func newMember(p parts) (_ *member, err error) {
 	if m.db, err = p.build(site); err != nil {
 		return nil, err
 	}
-	return m, nil
+	return m, m.resume(p.left)
 }
 
 // run drives the member until ctx ends. Then it stops the server.
@@ -133,7 +141,7 @@ func (m *member) run(ctx context.Context) (err error) {
 	<-ctx.Done()
 	m.change(func() { m.stopping, m.core.holds = true, false })
 	if m.server != nil { // this doesn't wait for the worker, because a driver may hang
-		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopLimit)
+		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), fuse.StopLimit)
 		defer cancel()
 		err = m.server.shutDown(stopping)
 	}
@@ -145,7 +153,7 @@ func (m *member) run(ctx context.Context) (err error) {
 	return err
 }
 
-// change runs f under the lock, and then brings the role up to date.
+// change runs f under the lock, and then brings the role and the handover up to date.
 func (m *member) change(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -162,6 +170,7 @@ func (m *member) change(f func()) {
 		close(m.roleChanged)
 		m.roleChanged = make(chan struct{})
 	}
+	m.handOver()
 }
 
 // Carry implements link.Keeper.
@@ -348,7 +357,7 @@ func (m *member) prepare(ctx context.Context) (fence.Launch, error) {
 			return
 		}
 		m.core.adopt(launch.WasPrimary)
-		m.down = nil
+		m.launch, m.down = launch, nil
 		if m.server != nil { // a new server has carried out no order
 			m.era++
 			m.core.holds, m.state.Open = false, false

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/permit"
@@ -15,8 +17,8 @@ import (
 // knows that the other one works (STORE-49). A client is nil if the configuration has no address for it.
 type permitPaths struct{ agent, relays *stream.Client }
 
-// dialPermits returns the paths in the configuration, which must have at least one.
-func (k *Keeper) dialPermits(holder permit.Holder) (_ *permitPaths, err error) {
+// dialPermits returns the paths in the configuration. metrics may be nil.
+func (k *Keeper) dialPermits(holder permit.Holder, metrics prometheus.Registerer) (_ *permitPaths, err error) {
 	dial := func(role identity.Role, addresses []string, config stream.ClientConfig) (*stream.Client, error) {
 		if len(addresses) == 0 {
 			return nil, nil
@@ -31,7 +33,7 @@ func (k *Keeper) dialPermits(holder permit.Holder) (_ *permitPaths, err error) {
 		return stream.NewClient(config)
 	}
 	var p permitPaths
-	if p.agent, err = dial(identity.RoleAgent, k.config.Agent.Permits, stream.ClientConfig{Metrics: k.metrics}); err != nil {
+	if p.agent, err = dial(identity.RoleAgent, k.config.Agent.Permits, stream.ClientConfig{Metrics: metrics}); err != nil {
 		return nil, err
 	}
 	p.relays, err = dial(identity.RoleRelay, k.config.Relays, stream.ClientConfig{})

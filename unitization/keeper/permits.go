@@ -138,8 +138,19 @@ func (p *permits) tryArm(token uint64) error {
 	if err != nil {
 		return err
 	}
+	if p.armed && p.token == token && p.deadline.After(end) { // a repeated step must not shorten what an earlier permit has granted
+		p.opening = true
+		return nil
+	}
 	p.armed, p.token, p.deadline, p.opening = true, token, end, true
 	return p.timer.Set(end)
+}
+
+// resume takes over the deadline that the previous keeper has set under a token.
+func (p *permits) resume(token uint64, deadline time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.armed, p.token, p.deadline = true, token, deadline
 }
 
 func (p *permits) opened() {

@@ -15,6 +15,8 @@ import (
 	ossignal "os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -25,7 +27,6 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
-	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
@@ -60,18 +61,7 @@ func TestMain(m *testing.M) {
 func runKeeper(path string, command []string) error {
 	ctx, stop := ossignal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	var config Config
-	if err := process.LoadConfig(path, &config); err != nil {
-		return err
-	}
-	if err := config.BecomeUser(); err != nil {
-		return err
-	}
-	k, err := New(config, command, slog.New(slog.NewTextHandler(os.Stderr, nil)))
-	if err != nil {
-		return err
-	}
-	return k.Run(ctx)
+	return Serve(ctx, path, command, slog.New(slog.NewTextHandler(os.Stderr, nil)))
 }
 
 func must(t *testing.T, err error) {
@@ -94,64 +84,98 @@ func eventually(t *testing.T, what string, try func() error) {
 
 // estate stands for the servers and the agent of a store with two real members.
 type estate struct {
-	t             *testing.T
+	t                    *testing.T
+	dir, driver, program string
+	// permits is the address that grants them.
+	permits string
+	issue   func(dir string, role identity.Role, name string) identity.Files
+	// group is nil unless the driver is postgres.
 	group         *local.Group
 	server, agent *identity.Source
 	members       map[string]*realMember
 
-	mu      sync.Mutex
-	inForce fence.Order
-	silent  bool
+	mu               sync.Mutex
+	inForce          fence.Order
+	silent           bool
+	permit           time.Duration
+	acknowledgements int
 	// permitEnd is the latest time at which a permit that was granted may end.
 	permitEnd time.Time
 }
 
-// realMember is a keeper process with its PostgreSQL.
+// realMember is a fuse with its keeper and its database.
 type realMember struct {
-	local.Member
+	fence.Member
+	Dir     string
+	Command []string
 	e       *estate
 	config  Config
 	client  *link.Client
 	process *exec.Cmd
 }
 
+// newEstate returns an estate with PostgreSQL.
 func newEstate(t *testing.T) *estate {
-	_, missing := local.Find()
-	suite.Need(t, missing)
+	_, err := local.Find()
+	suite.Need(t, err)
+	e := emptyEstate(t, "postgres")
+	e.group, err = local.Create(t.Context(), local.Options{Dir: filepath.Join(e.dir, "db"), Members: []string{"a", "b"}, SQL: "CREATE TABLE writes (id serial)"})
+	must(t, err)
+	for _, m := range e.group.Members {
+		e.add(fence.Member{Name: m.Name, Address: m.Address}, m.Dir, m.Command, e.group.Owner.Name, Drivers{Postgres: &m.Config})
+	}
+	return e
+}
+
+func emptyEstate(t *testing.T, driver string) *estate {
 	dir, err := os.MkdirTemp("", "pentad-keeper") // the database's user can't reach t.TempDir
 	must(t, err)
 	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
 	must(t, os.Chmod(dir, 0o755))
-	e := &estate{t: t, members: map[string]*realMember{}, inForce: standing}
-	e.group, err = local.Create(t.Context(), local.Options{Dir: filepath.Join(dir, "db"), Members: []string{"a", "b"}, SQL: "CREATE TABLE writes (id serial)"})
-	must(t, err)
+	e := &estate{t: t, dir: dir, driver: driver, program: reachableProgram(t), members: map[string]*realMember{}, inForce: standing, permit: testPermit}
 	authority, err := ca.Open(t.TempDir(), "test.example", time.Hour)
 	must(t, err)
-	issue := func(folder string, role identity.Role, name string) identity.Files {
+	e.issue = func(folder string, role identity.Role, name string) identity.Files {
 		files := identity.Files{Cert: filepath.Join(folder, "tls.crt"), Key: filepath.Join(folder, "tls.key"), CA: filepath.Join(folder, "ca.crt")}
 		must(t, authority.Issue(ca.Request{ID: identity.ID{TrustDomain: "test.example", Role: role, Name: name}, Validity: time.Hour}, files))
 		return files
 	}
-	e.server, err = identity.Load(issue(t.TempDir(), identity.RoleServer, "s"))
+	e.server, err = identity.Load(e.issue(t.TempDir(), identity.RoleServer, "s"))
 	must(t, err)
-	e.agent, err = identity.Load(issue(t.TempDir(), identity.RoleAgent, "vm"))
+	e.agent, err = identity.Load(e.issue(t.TempDir(), identity.RoleAgent, "vm"))
 	must(t, err)
-	permits := e.grant()
-	for _, member := range e.group.Members {
-		m := &realMember{Member: member, e: e, config: Config{
-			Store: "orders", Center: member.Name, DataDir: filepath.Join(member.Dir, "keeper"), User: e.group.Owner.Name,
-			Listen:       Listen{GRPC: loopback.Address(t), Admin: loopback.Address(t)},
-			Certificates: issue(member.Dir, identity.RoleWorkload, link.Name("orders", member.Name)),
-			Agent:        Agent{Cluster: "vm", Permits: []string{permits}}, Drivers: Drivers{Postgres: &member.Config},
-		}}
-		must(t, os.Chown(m.config.Certificates.Key, e.group.Owner.UID, e.group.Owner.GID))
-		m.client, err = link.Dial(link.ClientConfig{Store: "orders", Member: m.Name, Address: m.config.Listen.GRPC, Identity: e.agent})
-		must(t, err)
-		t.Cleanup(m.cleanUp)
-		m.start()
-		e.members[m.Name] = m
-	}
+	e.permits = e.grant()
 	return e
+}
+
+// reachableProgram returns a copy of the test binary that the database's user can reload. TMPDIR may be mounted with noexec.
+func reachableProgram(t *testing.T) string {
+	dir, err := os.MkdirTemp("/tmp", "pentad-program")
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	program, err := os.ReadFile("/proc/self/exe")
+	path := filepath.Join(dir, "pentad")
+	must(t, errors.Join(err, os.Chmod(dir, 0o755), os.WriteFile(path, program, 0o755)))
+	return path
+}
+
+// add starts the keeper of a member. dir belongs to the database's user.
+func (e *estate) add(member fence.Member, dir string, command []string, user string, drivers Drivers) {
+	t := e.t
+	m := &realMember{Member: member, Dir: dir, Command: command, e: e, config: Config{
+		Store: "orders", Center: member.Name, DataDir: filepath.Join(dir, "keeper"), User: user,
+		Listen:       Listen{GRPC: loopback.Address(t), Admin: loopback.Address(t)},
+		Certificates: e.issue(dir, identity.RoleWorkload, link.Name("orders", member.Name)),
+		Agent:        Agent{Cluster: "vm", Permits: []string{e.permits}}, Drivers: drivers,
+	}}
+	var owner syscall.Stat_t
+	err := syscall.Stat(dir, &owner)
+	must(t, errors.Join(err, os.Chown(m.config.Certificates.Key, int(owner.Uid), int(owner.Gid))))
+	m.client, err = link.Dial(link.ClientConfig{Store: "orders", Member: m.Name, Address: m.config.Listen.GRPC, Identity: e.agent})
+	must(t, err)
+	t.Cleanup(m.cleanUp)
+	m.start()
+	e.members[m.Name] = m
 }
 
 // grant serves permits, and returns the address.
@@ -181,8 +205,8 @@ func (e *estate) Answer(_ context.Context, ask *permitpb.Ask) (*permitpb.Answer,
 	if opens(e.inForce.Action) {
 		s.Primary = e.inForce.Member
 	}
-	e.permitEnd = time.Now().Add(testPermit)
-	return permit.Terms{Holds: testPermit, Stores: []*permitpb.StorePermit{s}}.Answer(ask.GetNumber(), 1), nil
+	e.permitEnd = time.Now().Add(e.permit)
+	return permit.Terms{Holds: e.permit, Stores: []*permitpb.StorePermit{s}}.Answer(ask.GetNumber(), 1), nil
 }
 
 func (e *estate) change(f func()) {
@@ -191,27 +215,42 @@ func (e *estate) change(f func()) {
 	f()
 }
 
-func (m *realMember) start() {
+func (m *realMember) writeConfig() string {
 	t := m.e.t
 	data, err := json.Marshal(m.config)
 	must(t, err)
 	path := filepath.Join(m.Dir, "keeper.json")
 	must(t, os.WriteFile(path, data, 0o644))
+	return path
+}
+
+func (m *realMember) start() {
+	t, path := m.e.t, m.writeConfig()
 	log, err := os.OpenFile(filepath.Join(m.Dir, "keeper.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	must(t, err)
 	defer log.Close()
-	self, err := os.Executable()
-	must(t, err)
-	m.process = exec.Command(self, slices.Concat([]string{asKeeper, path}, m.Command)...)
+	m.process = exec.Command(m.e.program, slices.Concat([]string{asKeeper, path}, m.Command)...)
 	m.process.Dir, m.process.Stdout, m.process.Stderr = m.Dir, log, log
 	must(t, m.process.Start())
 }
 
 func (m *realMember) signal(s syscall.Signal) { must(m.e.t, m.process.Process.Signal(s)) }
 
+func (m *realMember) signalKeeper(s syscall.Signal) { must(m.e.t, syscall.Kill(m.keeperPID(), s)) }
+
+func (m *realMember) keeperPID() (pid int) {
+	eventually(m.e.t, m.Name+" has a keeper", func() error {
+		text, err := os.ReadFile(filepath.Join(m.config.DataDir, fuse.PIDFile))
+		if err == nil {
+			pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
+		}
+		return err
+	})
+	return pid
+}
+
 func (m *realMember) cleanUp() {
 	if m.process != nil && m.process.ProcessState == nil {
-		_ = m.process.Process.Signal(syscall.SIGCONT)
 		_ = m.process.Process.Signal(syscall.SIGTERM)
 		_ = m.process.Wait()
 	}
@@ -226,11 +265,25 @@ func (m *realMember) sign(o fence.Order) (*keeperpb.SignedTask, error) {
 	if err != nil {
 		return nil, err
 	}
-	task := fence.Task{Order: o, Self: m.Name, Driver: "postgres", HoldsPermit: true}
-	for _, member := range m.e.group.Members {
-		task.Members = append(task.Members, fence.Member{Name: member.Name, Address: member.Address})
-	}
+	task := fence.Task{Order: o, Self: m.Name, Driver: m.e.driver, HoldsPermit: true, Acknowledgements: m.e.acknowledgements}
+	task.Members = []fence.Member{m.e.members["a"].Member, m.e.members["b"].Member}
 	return link.Sign(m.e.server, link.Content{Task: task, Nonce: nonce, Revision: 1})
+}
+
+// bring returns when the keeper has an order, and doesn't wait for the step.
+func (m *realMember) bring(o fence.Order) {
+	m.e.t.Helper()
+	m.e.change(func() { m.e.inForce = o })
+	eventually(m.e.t, fmt.Sprint(m.Name, " gets ", marked(o)), func() error {
+		signed, err := m.sign(o)
+		if err == nil {
+			_, err = m.client.Carry(m.e.t.Context(), signed, time.Millisecond)
+		}
+		if errors.Is(err, fence.ErrUnderWay) {
+			return nil
+		}
+		return err
+	})
 }
 
 // obey brings an order until the member has carried it out.
@@ -258,9 +311,10 @@ func (m *realMember) run(dsn, sql string, results ...any) error {
 	return conn.QueryRow(ctx, sql).Scan(results...)
 }
 
-// asApp runs a query without the application's preference for a primary.
+// asApp runs a query without the application's preference for a primary. Its isolation level also lets it read at a member that doesn't follow yet.
 func (m *realMember) asApp(sql string, results ...any) error {
-	return m.run(fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", local.AppUser, m.e.group.AppPassword, m.Address, local.AppDatabase), sql, results...)
+	return m.run(fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable&default_transaction_isolation=read%%20committed",
+		local.AppUser, m.e.group.AppPassword, m.Address, local.AppDatabase), sql, results...)
 }
 
 func (m *realMember) write() error {
@@ -335,7 +389,7 @@ func TestKeepersWithPostgres(t *testing.T) {
 	a.awaitOpen()
 	must(t, a.page("/status", http.StatusOK))
 
-	t.Log("the keeper is killed, and its successor needs a new signature")
+	t.Log("the fuse is killed, and the next keeper needs a new signature")
 	old, err := a.sign(standing)
 	must(t, err)
 	a.signal(syscall.SIGKILL)
@@ -353,11 +407,11 @@ func TestKeepersWithPostgres(t *testing.T) {
 	a.awaitOpen()
 
 	t.Log("the keeper is stopped, so the fuse ends the server")
-	a.signal(syscall.SIGSTOP)
+	a.signalKeeper(syscall.SIGSTOP)
 	e.change(func() { e.silent = true })
 	last := a.awaitEnd()
 	e.change(func() { t.Logf("the last write began %s before the end of the permit", e.permitEnd.Sub(last)) })
-	a.signal(syscall.SIGCONT)
+	a.signalKeeper(syscall.SIGCONT)
 	a.awaitClosed()
 	e.change(func() { e.silent = false })
 	a.awaitOpen()
@@ -370,10 +424,10 @@ func TestKeepersWithPostgres(t *testing.T) {
 
 	t.Log("the standby is promoted by hand, and keeps its writes until an operator decides")
 	b.obey(standing)
-	b.signal(syscall.SIGSTOP) // so that the write comes before the keeper's next look
+	b.signalKeeper(syscall.SIGSTOP) // so that the write comes before the keeper's next look
 	must(t, b.run(e.group.AdminDSN(b.Address), "SELECT pg_promote()", new(bool)))
 	must(t, b.asApp("INSERT INTO writes VALUES (-1) RETURNING id", new(int)))
-	b.signal(syscall.SIGCONT)
+	b.signalKeeper(syscall.SIGCONT)
 	b.awaitFindings("b reports stray writes", func(f fence.Findings) bool {
 		return slices.ContainsFunc(f.Checks, func(c fence.Check) bool { return c.Name == checkStray && c.Light == fence.Red })
 	})
@@ -413,7 +467,7 @@ func TestKeepersWithPostgres(t *testing.T) {
 	t.Log("the keeper stops its server cleanly")
 	b.signal(syscall.SIGTERM)
 	must(t, b.process.Wait())
-	if _, err := os.Stat(filepath.Join(b.Config.DataDir, "postmaster.pid")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(b.config.Postgres.DataDir, "postmaster.pid")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("postmaster.pid: got %v, want no such file", err)
 	}
 }

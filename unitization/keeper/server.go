@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
-// supervisor is the part of a fuse.Fuse that runs the server.
+// supervisor is the part of a fuse.Fuse or a fuse.Parent that runs the server.
 type supervisor interface {
 	timer
 	Start(argv []string, halt syscall.Signal) (<-chan fuse.Exit, error)
@@ -66,6 +66,19 @@ func (s *server) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.watch(launch, started, exit)
+	return nil
+}
+
+// resume takes over a server that the previous keeper has started.
+func (s *server) resume(launch fence.Launch, exit <-chan fuse.Exit) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.watch(launch, time.Time{}, exit)
+}
+
+// watch records a run, and reports its end. The caller holds s.mu.
+func (s *server) watch(launch fence.Launch, started time.Time, exit <-chan fuse.Exit) {
 	s.launch = launch
 	s.runs++
 	run := s.runs
@@ -74,7 +87,6 @@ func (s *server) Start(ctx context.Context) error {
 			s.ended(started, how)
 		}
 	})
-	return nil
 }
 
 // Stop implements fence.Server.

@@ -150,8 +150,20 @@ func (x *explorer) reportStep(w world, m int, emit func(action, world)) {
 	x.deliver(w, m, r, emit)
 }
 
-// crash restarts a keeper with its database. Only the token file and the data survive. If an operator will confirm that the old primary
-// is off, its machine stays off until the order to fence is committed.
+// replace restarts a keeper alone (STORE-50). Its database stays as it is, and keeps its permit. A promotion that the keeper has begun may still
+// end. The next keeper repeats the step of the Task in force at any later time, without a new signature.
+func (x *explorer) replace(w world, m int, emit func(action, world)) {
+	k := &w.keepers[m]
+	if k.busy == 0 {
+		k.busy = k.done
+	} else if x.opens(k.busy, m) && k.claimed {
+		k.promoting = true
+	}
+	emit(action{what: "the keeper restarts, and its database goes on", a: m}, w)
+}
+
+// crash restarts a keeper, alone or with its fuse and its database. After the latter, only the token file and the data survive. If an operator will
+// confirm that the old primary is off, its machine stays off until the order to fence is committed.
 func (x *explorer) crash(w world, m int, emit func(action, world)) {
 	k, member := &w.keepers[m], &w.members[m]
 	if k.off {
@@ -169,6 +181,7 @@ func (x *explorer) crash(w world, m int, emit func(action, world)) {
 		member.hung = 0 // a stale server may sign every other Task again
 	}
 	if !x.c.elects {
+		x.replace(w, m, emit)
 		x.shut(&w, m)
 		k.busy, member.left = 0, 0
 	}

@@ -8,7 +8,7 @@ import (
 	"pentad.dev/pentad/process"
 )
 
-// The halt signal reaches only the fuse's own child. The kernel also forgets the signal when that child changes its user or group, or runs a
+// The halt signal reaches only the timer process's own child. The kernel also forgets the signal when that child changes its user or group, or runs a
 // program that gains privileges (PR_SET_PDEATHSIG(2const)). The checks in this file refuse such commands (rule 26 of stores).
 
 // CheckCommand returns a process.UsageError if a command's program is missing, or is known to start a server that the fuse can't end. Start

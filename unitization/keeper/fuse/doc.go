@@ -1,8 +1,8 @@
-// Package fuse runs a database server so that it ends at a deadline, even if every process of Pentad is dead or stopped (rules 14, 25 and 26 of
-// stores).
+// Package fuse is the long-lived parent of a keeper and its database server. It restarts and replaces the keeper while the server goes on. It also
+// makes the server end at a deadline, even if every process of Pentad is dead or stopped (STORE-14, STORE-25, STORE-26 and STORE-50).
 //
-// The fuse is a second process of the running program, and the server is its child. At the deadline, a timer in the kernel kills the fuse. The
-// kernel then sends the server its halt signal. No code of Pentad has to run for that. DESIGN.md has the details.
+// Supervise is the fuse's process, and Parent is a keeper's connection to it. A Fuse runs the server as the child of a timer process. At the
+// deadline, the kernel kills that process, and then sends the server its halt signal. DESIGN.md has the details.
 //
 // A program that uses this package must call Main first in its function main, and a test binary in TestMain. The package needs Linux.
 package fuse

@@ -28,7 +28,7 @@ var (
 	ErrNoServer = errors.New("the server doesn't run")
 )
 
-// The lock files in Config.Folder. Each is held by the processes in its name.
+// The lock files in Config.Folder. They are held by the process that calls New, by the timer process, and by the server.
 const (
 	keeperLock = "keeper.lock"
 	fuseLock   = "fuse.lock"
@@ -72,7 +72,7 @@ type Fuse struct {
 	keeper  *os.File
 	workers sync.WaitGroup
 
-	// mu is held during a call to the fuse process, so that deadlines reach it in order.
+	// mu is held during a call to the timer process, so that deadlines reach it in order.
 	mu       sync.Mutex
 	data     *os.File
 	remote   *remote       // nil before the first start
@@ -148,29 +148,34 @@ func (f *Fuse) lockData() error {
 // The deadline also holds for the new server. If it has passed, Start returns ErrExpired. Call Disarm first, once it is certain that the
 // server starts closed and that nothing is about to open it.
 func (f *Fuse) Start(argv []string, halt syscall.Signal) (<-chan Exit, error) {
+	_, exit, err := f.start(argv, halt)
+	return exit, err
+}
+
+func (f *Fuse) start(argv []string, halt syscall.Signal) (pid int, _ <-chan Exit, _ error) {
 	if len(argv) == 0 || halt == 0 {
-		return nil, errors.New("start the server: it needs a command and a halt signal")
+		return 0, nil, errors.New("start the server: it needs a command and a halt signal")
 	}
 	path, err := f.program(argv)
 	if err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
 	case f.closed:
-		return nil, errors.New("start the server: the fuse is closed")
+		return 0, nil, errors.New("start the server: the fuse is closed")
 	case f.current.Load() != nil:
-		return nil, fmt.Errorf("start the server: it still runs, as process %d", f.PID())
+		return 0, nil, fmt.Errorf("start the server: it still runs, as process %d", f.PID())
 	case passed(f.deadline):
-		return nil, fmt.Errorf("start the server: %w", ErrExpired)
+		return 0, nil, fmt.Errorf("start the server: %w", ErrExpired)
 	}
 	if err := f.lockData(); err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	if f.remote == nil || f.remote.ended() {
 		if f.remote, err = f.startRemote(); err != nil {
-			return nil, fmt.Errorf("start the fuse: %w", err)
+			return 0, nil, fmt.Errorf("start the timer process: %w", err)
 		}
 	}
 	launch := &launch{Path: path, Args: argv, Halt: halt, Lock: f.path(serverLock)}
@@ -181,9 +186,9 @@ func (f *Fuse) Start(argv []string, halt syscall.Signal) (<-chan Exit, error) {
 			defer cancel()
 			err = errors.Join(err, endHolders(ctx, launch.Lock, halt))
 		}
-		return nil, fmt.Errorf("start %s: %w", argv[0], err)
+		return 0, nil, fmt.Errorf("start %s: %w", argv[0], err)
 	}
-	return f.supervise(launch, answer.PID), nil
+	return answer.PID, f.supervise(launch, answer.PID), nil
 }
 
 // program returns the path of a command's program.
@@ -196,12 +201,15 @@ func (f *Fuse) program(argv []string) (string, error) {
 
 // Set arms the fuse: the server has ended by the deadline, unless Set or Disarm is called again. The timer fires Early before the deadline, and
 // at once if that time has passed. If Set returns nil, the timer is set. If it returns an error, the server is being halted.
-func (f *Fuse) Set(deadline time.Time) error {
+func (f *Fuse) Set(deadline time.Time) error { return f.set(timerFor(deadline)) }
+
+// timerFor returns the time on CLOCK_BOOTTIME at which the timer must fire for a deadline.
+func timerFor(deadline time.Time) time.Duration {
 	// The boot clock is read first, so that a pause of this process makes the timer earlier. Go's monotonic clock stops while the machine is
 	// suspended, so the wall clock counts if it leaves less time.
 	boot := bootTime()
 	left := min(time.Until(deadline), time.Until(deadline.Round(0)), maxLeft)
-	return f.set(max(boot+max(left, 0)-Early, 1))
+	return max(boot+max(left, 0)-Early, 1)
 }
 
 // maxLeft keeps the sum of the boot clock and a deadline from overflowing.
@@ -217,7 +225,7 @@ func (f *Fuse) set(deadline time.Duration) error {
 	if f.remote == nil {
 		return nil
 	}
-	// Without a server, the end of the fuse process does no harm: Start replaces it.
+	// Without a server, the end of the timer process does no harm: Start replaces it.
 	running := f.current.Load() != nil
 	if _, err := f.remote.call(request{Deadline: deadline}); err != nil && running {
 		return fmt.Errorf("set the fuse's timer: %w", err)
@@ -255,8 +263,12 @@ func (f *Fuse) Stop(ctx context.Context, signal syscall.Signal) error {
 	if s == nil {
 		return nil
 	}
+	return f.stop(ctx, s, signal)
+}
+
+func (f *Fuse) stop(ctx context.Context, s *server, signal syscall.Signal) error {
 	s.stopped.Store(true)
-	// A fuse process that is stopped would never report the server's end. The repeated calls find that out, and kill it.
+	// A timer process that is stopped would never report the server's end. The repeated calls find that out, and kill it.
 	for ; ; signal = 0 {
 		f.mu.Lock()
 		if f.current.Load() == s {
@@ -268,7 +280,7 @@ func (f *Fuse) Stop(ctx context.Context, signal syscall.Signal) error {
 			return nil
 		case <-time.After(time.Second):
 		case <-ctx.Done():
-			if f.current.Load() != s { // the fuse process may already run the next server
+			if f.current.Load() != s { // the timer process may already run the next server
 				return nil
 			}
 			s.remote.kill(errors.New("the server did not stop in time"))
@@ -281,7 +293,7 @@ func (f *Fuse) Stop(ctx context.Context, signal syscall.Signal) error {
 	}
 }
 
-// Close halts the server if it still runs, ends the fuse process, and releases the folders. For a clean stop, call Stop first.
+// Close halts the server if it still runs, ends the timer process, and releases the folders. For a clean stop, call Stop first.
 func (f *Fuse) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,7 +25,7 @@ const patience = 2 * time.Minute
 func TestMain(m *testing.M) {
 	Main()
 	if len(os.Args) > 2 {
-		if play, ok := map[string]func([]string){"keeper": playKeeper, "server": playServer, "backend": playBackend}[os.Args[1]]; ok {
+		if play, ok := map[string]func([]string){"unit": playUnit, "keeper": playKeeper, "server": playServer, "backend": playBackend}[os.Args[1]]; ok {
 			play(os.Args[2:])
 			syscall.Exit(0) // os.Exit(0) waits for a second under the race detector
 		}
@@ -76,7 +76,8 @@ func playBackend([]string) { time.Sleep(2 * patience) }
 // anyCommand stands before a server's command to plant the bug brokenAnyCommand in the keeper.
 const anyCommand = "anyCommand"
 
-// playKeeper starts a server, and carries out the commands on its standard input. Its arguments are a folder, and the server's command.
+// playKeeper is fuse and keeper in one process. It starts a server, and carries out the commands on its standard input. Its arguments
+// are a folder, and the server's command.
 func playKeeper(args []string) {
 	if os.Getpid() == 1 {
 		check(syscall.Mount("proc", "/proc", "proc", 0, ""))

@@ -12,8 +12,7 @@ import (
 // passes signals on to the child, reaps orphans, and exits with the child's status. The kernel then kills all other processes of the
 // container (rule 25 of stores).
 //
-// Call it before the keeper opens any file. The keeper can't reap orphans itself, because that would take the exit status of the programs that
-// its driver waits for.
+// Call it before Supervise. The fuse can't reap orphans itself, because that would take the exit status of the processes that it waits for.
 func Init() {
 	if os.Getpid() != 1 {
 		return
@@ -28,7 +27,7 @@ func Init() {
 func runAsInit() (status int, err error) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)
-	keeper, err := os.StartProcess(self, os.Args, &os.ProcAttr{
+	fuse, err := os.StartProcess(self, os.Args, &os.ProcAttr{
 		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
 		Sys:   &syscall.SysProcAttr{Setsid: true}, // or it would get a terminal's signals twice
 	})
@@ -37,7 +36,7 @@ func runAsInit() (status int, err error) {
 	}
 	go func() {
 		for s := range signals {
-			_ = keeper.Signal(s)
+			_ = fuse.Signal(s)
 		}
 	}()
 	for {
@@ -45,10 +44,10 @@ func runAsInit() (status int, err error) {
 		switch pid, err := syscall.Wait4(-1, &ended, 0, nil); {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil:
-			return 1, fmt.Errorf("wait for the keeper: %w", err)
-		case pid == keeper.Pid && ended.Signaled():
-			return 128 + int(ended.Signal()), fmt.Errorf("the keeper has ended: %s", ended.Signal())
-		case pid == keeper.Pid:
+			return 1, fmt.Errorf("wait for the fuse: %w", err)
+		case pid == fuse.Pid && ended.Signaled():
+			return 128 + int(ended.Signal()), fmt.Errorf("the fuse has ended: %s", ended.Signal())
+		case pid == fuse.Pid:
 			return ended.ExitStatus(), nil
 		}
 	}

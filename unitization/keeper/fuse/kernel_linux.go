@@ -2,6 +2,7 @@ package fuse
 
 import (
 	"fmt"
+	"os"
 	"syscall"
 	"time"
 	"unsafe"
@@ -44,11 +45,11 @@ func (t timer) set(at time.Duration) error {
 	return nil
 }
 
-// fuseAttributes gives the fuse a session of its own, so that a terminal's signals reach only the keeper.
-func fuseAttributes(brokenProcessOne bool) *syscall.SysProcAttr {
-	attributes := &syscall.SysProcAttr{Setsid: true}
+// childAttributes ends a keeper or a timer process with the fuse. Each has a session of its own, so a terminal's signals reach only the fuse.
+func childAttributes(brokenProcessOne bool) *syscall.SysProcAttr {
+	attributes := &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	if brokenProcessOne {
-		attributes.Cloneflags = syscall.CLONE_NEWPID
+		attributes.Cloneflags, attributes.Pdeathsig = syscall.CLONE_NEWPID, 0
 	}
 	return attributes
 }
@@ -56,6 +57,9 @@ func fuseAttributes(brokenProcessOne bool) *syscall.SysProcAttr {
 func serverAttributes(halt syscall.Signal) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: halt}
 }
+
+// openProgram opens a file only to execute it, which needs no right to read it.
+func openProgram(path string) (*os.File, error) { return os.OpenFile(path, unix.O_PATH, 0) }
 
 func hasCapabilities(path string) bool {
 	size, err := unix.Getxattr(path, "security.capability", nil)

@@ -3,6 +3,7 @@
 package fuse
 
 import (
+	"os"
 	"runtime"
 	"syscall"
 	"time"
@@ -20,6 +21,7 @@ type timer struct{}
 func newTimer() (timer, error)                             { return timer{}, supported() }
 func (timer) set(time.Duration) error                      { return supported() }
 func bootTime() time.Duration                              { return 0 }
-func fuseAttributes(bool) *syscall.SysProcAttr             { return nil }
+func openProgram(string) (*os.File, error)                 { return nil, supported() }
+func childAttributes(bool) *syscall.SysProcAttr            { return nil }
 func serverAttributes(syscall.Signal) *syscall.SysProcAttr { return nil }
 func hasCapabilities(string) bool                          { return false }

@@ -101,12 +101,17 @@ func endHolders(ctx context.Context, path string, first syscall.Signal) error {
 func signalHolders(path string, signal syscall.Signal) {
 	target := resolve(path)
 	for _, pid := range slices.DeleteFunc(holders(path), func(pid int) bool { return pid == os.Getpid() }) {
-		// An os.Process refers to one process, even if its id is used again. So the second look proves that it is the right one.
-		if p, err := os.FindProcess(pid); err == nil {
-			if holds(pid, target) {
-				_ = p.Signal(signal)
-			}
-			_ = p.Release()
+		signalIf(pid, signal, func() bool { return holds(pid, target) })
+	}
+}
+
+// signalIf sends a signal to a process that was found in /proc. An os.Process refers to one process, even if its id is used again. So a second
+// look proves that it is the right one.
+func signalIf(pid int, signal syscall.Signal, still func() bool) {
+	if p, err := os.FindProcess(pid); err == nil {
+		if still() {
+			_ = p.Signal(signal)
 		}
+		_ = p.Release()
 	}
 }

@@ -19,21 +19,24 @@ import (
 const (
 	// self is the running program, even if an upgrade has replaced its file.
 	self = "/proc/self/exe"
-	// processName is the name of the fuse process in ps.
-	processName = "pentad-fuse"
-	// fuseFlag makes the program a fuse process. A program that doesn't call Main refuses it as an unknown flag.
+	// processName is the name of the timer process in ps.
+	processName = "pentad-timer"
+	// fuseFlag makes the program a timer process. A program that doesn't call Main refuses it as an unknown flag.
 	fuseFlag            = "--as-fuse"
 	brokenProcessOneArg = "brokenProcessOne"
 )
 
-// The files that a fuse process inherits.
+// firstFD is the file descriptor of the first entry in exec.Cmd.ExtraFiles.
+const firstFD = 3
+
+// The files that a timer process inherits.
 const (
-	requestsFD = 3 + iota
+	requestsFD = firstFD + iota
 	answersFD
 	lockFD
 )
 
-// Main returns at once, unless a Fuse has started this process. Then it runs the fuse process, and never returns.
+// Main returns at once, unless a Fuse has started this process. Then it runs the timer process, and never returns.
 func Main() {
 	if len(os.Args) < 2 || os.Args[0] != processName || os.Args[1] != fuseFlag {
 		return
@@ -45,10 +48,10 @@ func Main() {
 	os.Exit(1)
 }
 
-// serve carries out requests until the keeper ends.
+// serve carries out requests until the fuse ends.
 func serve() error {
 	if os.Getpid() == 1 && !planted.Fault(slices.Contains(os.Args, brokenProcessOneArg)).Active() {
-		return errors.New("the fuse must not be process 1, because the kernel would ignore its timer")
+		return errors.New("the timer process must not be process 1, because the kernel would ignore its timer")
 	}
 	// The kernel sends the halt signal when the thread that started the server ends. This thread ends only with the process.
 	runtime.LockOSThread()
@@ -61,13 +64,13 @@ func serve() error {
 		return err
 	}
 	requests := json.NewDecoder(os.NewFile(requestsFD, "requests"))
-	p := parent{answers: json.NewEncoder(os.NewFile(answersFD, "answers"))}
+	p := launcher{answers: json.NewEncoder(os.NewFile(answersFD, "answers"))}
 	for {
 		var req request
 		if err := requests.Decode(&req); errors.Is(err, io.EOF) {
-			return errors.New("the keeper has ended, so the server is halted")
+			return errors.New("the fuse has ended, so the server is halted")
 		} else if err != nil {
-			return fmt.Errorf("read the keeper's request: %w", err)
+			return fmt.Errorf("read the fuse's request: %w", err)
 		}
 		if err := timer.set(req.Deadline); err != nil {
 			return err
@@ -76,15 +79,15 @@ func serve() error {
 	}
 }
 
-// parent is the state of the fuse process.
-type parent struct {
+// launcher is the state of the timer process.
+type launcher struct {
 	// mu makes sure that the answer to a launch is sent before the server's end is reported.
 	mu      sync.Mutex
 	answers *json.Encoder
 	server  *os.Process
 }
 
-func (p *parent) handle(req request) {
+func (p *launcher) handle(req request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var a answer
@@ -98,10 +101,10 @@ func (p *parent) handle(req request) {
 	case req.Signal != 0 && p.server != nil:
 		_ = p.server.Signal(req.Signal) // fails only if the server has ended
 	}
-	_ = p.answers.Encode(a) // if the keeper has ended, the next read shows it
+	_ = p.answers.Encode(a) // if the fuse has ended, the next read shows it
 }
 
-func (p *parent) start(l *launch) error {
+func (p *launcher) start(l *launch) error {
 	held, err := lockFile(l.Lock)
 	if err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // This file reads /proc, as proc(5) describes it. A process may end at any time, so a file that can't be read counts as empty.
@@ -92,6 +94,12 @@ func listens(pid int) bool {
 		}
 	}
 	return false
+}
+
+// inSession reports whether a process belongs to a session, and has not ended.
+func inSession(pid, session int) bool {
+	id, err := unix.Getsid(pid)
+	return err == nil && id == session && !strings.HasPrefix(status(pid)["State"], "Z")
 }
 
 // status returns the fields of /proc/PID/status. Runs of white space in a value become one space.

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// answerLimit is how long the keeper waits for an answer before it kills the fuse process.
+// answerLimit is how long the fuse waits for an answer before it kills the timer process.
 const answerLimit = 10 * time.Second
 
-// request is a message from the keeper to the fuse process. Each request sets the timer first, and gets one answer.
+// request is a message from the fuse to the timer process. Each request sets the timer first, and gets one answer.
 type request struct {
 	// Deadline is a time on CLOCK_BOOTTIME, so a request that is read late can't extend it. 0 stops the timer.
 	Deadline time.Duration
@@ -22,7 +22,7 @@ type request struct {
 	Signal   syscall.Signal `json:",omitempty"`
 }
 
-// launch says how the fuse process starts a server.
+// launch says how the timer process starts a server.
 type launch struct {
 	Path string
 	Args []string
@@ -31,14 +31,14 @@ type launch struct {
 	Lock string
 }
 
-// answer is a message from the fuse process. If Exited is set, it answers no request, but reports the end of the server.
+// answer is a message from the timer process. If Exited is set, it answers no request, but reports the end of the server.
 type answer struct {
 	Exited bool   `json:",omitempty"`
 	PID    int    `json:",omitempty"`
 	Error  string `json:",omitempty"`
 }
 
-// remote is a fuse process, as the keeper sees it.
+// remote is a timer process, as the fuse sees it.
 type remote struct {
 	cmd      *exec.Cmd
 	requests *os.File
@@ -75,21 +75,22 @@ func (f *Fuse) startRemote() (*remote, error) {
 		Path: self, Args: []string{processName, fuseFlag},
 		Stdout: f.cfg.Stdout, Stderr: f.cfg.Stderr,
 		ExtraFiles:  []*os.File{theirRequests, theirAnswers, held},
-		SysProcAttr: fuseAttributes(f.cfg.brokenProcessOne.Active()),
+		SysProcAttr: childAttributes(f.cfg.brokenProcessOne.Active()),
 	}
 	if f.cfg.brokenProcessOne.Active() {
 		cmd.Args = append(cmd.Args, brokenProcessOneArg)
 	}
-	if err := cmd.Start(); err != nil {
+	ended, err := startTied(cmd)
+	if err != nil {
 		return nil, errors.Join(err, requests.Close(), answers.Close())
 	}
 	r := &remote{cmd: cmd, requests: requests, limit: answerLimit, answers: make(chan answer, 1), exits: make(chan string, 1), done: make(chan struct{})}
-	f.workers.Go(func() { r.read(answers) })
+	f.workers.Go(func() { r.read(answers, ended) })
 	return r, nil
 }
 
 // read passes on the messages of the process until it ends.
-func (r *remote) read(answers *os.File) {
+func (r *remote) read(answers *os.File, ended <-chan error) {
 	for decoder := json.NewDecoder(answers); ; {
 		var a answer
 		if decoder.Decode(&a) != nil {
@@ -102,7 +103,7 @@ func (r *remote) read(answers *os.File) {
 		}
 	}
 	_ = r.cmd.Process.Kill()
-	status := r.cmd.Wait()
+	status := <-ended
 	_, _ = answers.Close(), r.requests.Close()
 	switch killed := r.killed.Load(); {
 	case killed != nil:
@@ -110,7 +111,7 @@ func (r *remote) read(answers *os.File) {
 	case passed(time.Duration(r.deadline.Load())), passed(time.Duration(r.asked.Load())):
 		r.reason = ErrExpired
 	default:
-		r.reason = fmt.Errorf("the fuse (process %d) has ended: %v", r.cmd.Process.Pid, status)
+		r.reason = fmt.Errorf("the timer (process %d) has ended: %v", r.cmd.Process.Pid, status)
 	}
 	close(r.done)
 }
@@ -121,7 +122,7 @@ func (r *remote) call(req request) (answer, error) {
 		return answer{}, r.reason
 	}
 	watchdog := time.AfterFunc(r.limit, func() {
-		r.kill(fmt.Errorf("the fuse (process %d) did not answer within %s", r.cmd.Process.Pid, r.limit))
+		r.kill(fmt.Errorf("the timer (process %d) did not answer within %s", r.cmd.Process.Pid, r.limit))
 	})
 	defer watchdog.Stop()
 	r.asked.Store(int64(req.Deadline))

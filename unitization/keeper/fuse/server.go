@@ -11,7 +11,7 @@ import (
 	"pentad.dev/pentad/process/backoff"
 )
 
-// server is one run of a server, as the keeper sees it.
+// server is one run of a server, as the fuse sees it.
 type server struct {
 	*launch
 	pid     int
