@@ -25,24 +25,34 @@ import (
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
-	mariadb "pentad.dev/pentad/unitization/fence/mysql/local"
+	mysqllocal "pentad.dev/pentad/unitization/fence/mysql/local"
 	"pentad.dev/pentad/unitization/fence/postgres/local"
 	"pentad.dev/pentad/unitization/keeper/link"
 )
 
-func TestPostgresKeepsItsSessionsUnderNewKeepers(t *testing.T) {
+func TestKeepersWithPostgresAreReplacedUnderWrites(t *testing.T) {
 	e := newEstate(t)
 	keepsItsSessions(e, "pgx", func(address string) string {
 		return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", local.AppUser, e.group.AppPassword, address, local.AppDatabase)
 	}, &e.members["a"].config.Postgres.PasswordFile)
 }
 
-func TestMariaDBKeepsItsSessionsUnderNewKeepers(t *testing.T) {
-	_, missing := mariadb.Find()
+func TestKeepersWithMariaDBAreReplacedUnderWrites(t *testing.T) {
+	_, missing := mysqllocal.Find()
 	suite.Need(t, missing)
+	mysqlKeepsItsSessions(t, false)
+}
+
+func TestKeepersWithMySQLAreReplacedUnderWrites(t *testing.T) {
+	_, missing := mysqllocal.FindMySQL()
+	suite.Need(t, missing)
+	mysqlKeepsItsSessions(t, true)
+}
+
+func mysqlKeepsItsSessions(t *testing.T, oracle bool) {
 	e := emptyEstate(t, "mysql")
-	group, err := mariadb.Create(t.Context(), mariadb.Options{
-		Folder: filepath.Join(e.dir, "db"), Members: []string{"a", "b"}, SQL: "CREATE TABLE app.writes (id int);\n",
+	group, err := mysqllocal.Create(t.Context(), mysqllocal.Options{
+		MySQL: oracle, Folder: filepath.Join(e.dir, "db"), Members: []string{"a", "b"}, SQL: "CREATE TABLE app.writes (id int);\n",
 	})
 	must(t, err)
 	for _, m := range group.Members {

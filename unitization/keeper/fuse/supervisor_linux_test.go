@@ -69,6 +69,8 @@ func playChild(ctx context.Context, p *Parent, dir string, server []string) erro
 	switch config {
 	case "unbound":
 		return errors.New("the port is in use")
+	case "hangs":
+		<-ctx.Done()
 	case "copies":
 		program := exec.Command(self, "backend", dir)
 		held, err := lockFile(filepath.Join(dir, "token"))
@@ -101,6 +103,9 @@ func playChild(ctx context.Context, p *Parent, dir string, server []string) erro
 			}
 		}
 		check(p.Verify(context.Background()))
+		if config == "armed" {
+			check(p.Set(time.Now().Add(10 * time.Second)))
+		}
 		fmt.Printf("keeper %d runs %s%s\n", n+1, config, os.Getenv("BUILD"))
 		if permit, err := time.ParseDuration(config); err == nil && left.Deadline.IsZero() {
 			left.Deadline = time.Now().Add(permit)
@@ -248,6 +253,16 @@ func TestAReloadThatFailsCostsNoServer(t *testing.T) {
 			u.logs(fmt.Sprintf("keeper %d runs first", c.next+1))
 		})
 	}
+}
+
+func TestANewKeeperThatHangsIsGivenUpBeforeThePermitEnds(t *testing.T) {
+	t.Parallel()
+	u := startUnit(t, "armed")
+	defer u.sameServer()()
+	u.configure("hangs")
+	u.reload()
+	u.logs("did not become ready")
+	u.logs("keeper 2 runs armed")
 }
 
 func TestAKeeperIsRestartedWhileAReloadHangs(t *testing.T) {
