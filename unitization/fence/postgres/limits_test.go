@@ -43,6 +43,8 @@ func TestLimitsAreLoweredAndRaised(t *testing.T) {
 	expect("40", "40")
 	w.expectCheck(w.Task("b", standing), fence.CheckSettings, fence.Green)
 
+	change("a", "45", standing)
+	w.expectCheck(w.Task("b", standing), fence.CheckConflicts, fence.Red, "paused")
 	change("b", "50", standing)
 	change("a", "50", standing)
 	expect("50", "50")
@@ -60,27 +62,44 @@ func TestLimitsAreLoweredAndRaised(t *testing.T) {
 	expect("70", "70")
 }
 
+// exhaust opens sessions of the application until a member refuses one, and returns the last.
+func (w world) exhaust(member string) (last *pgx.Conn) {
+	for {
+		conn, err := pgx.Connect(w.t.Context(), w.DSN(w.member(member).Address))
+		if err != nil && strings.Contains(err.Error(), "53300") {
+			return last
+		}
+		w.Must(err)
+		w.t.Cleanup(func() { _ = conn.Close(context.Background()) })
+		last = conn
+	}
+}
+
+func TestARewindWorksWhenApplicationsHaveAllConnections(t *testing.T) {
+	t.Parallel()
+	w := create(t, 0, "a", "b").start(t)
+	w.cutOff("b")
+	w.write("a", 2)
+	order := w.failOver()
+	w.exhaust("b")
+	w.Give(order, "a")
+	if w.expectLoss("a", 2, ""); w.did("a", "copy") {
+		t.Error("the old primary needed a whole copy")
+	}
+}
+
 func TestAMoveWorksWhenApplicationsHaveAllConnections(t *testing.T) {
 	t.Parallel()
 	w := create(t, 1, "a", "b").start(t)
-	exhaust := func(member string) (last *pgx.Conn) {
-		for _, node := range w.Nodes {
-			node.Database.Close()
-		}
-		w.await(member, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'pentad'")
-		for {
-			conn, err := pgx.Connect(t.Context(), w.DSN(w.member(member).Address))
-			if err != nil && strings.Contains(err.Error(), "53300") {
-				return last
-			}
-			w.Must(err)
-			t.Cleanup(func() { _ = conn.Close(context.Background()) })
-			last = conn
-		}
+	for _, node := range w.Nodes {
+		node.Database.Close()
 	}
-	exhaust("a")
-	app := exhaust("b")
-	w.expectCheck(w.Task("b", standing), fence.CheckConnections, fence.Yellow, "only 0 of 60")
+	for _, node := range w.Nodes {
+		w.await(node.Name, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'pentad'")
+	}
+	w.exhaust("a")
+	app := w.exhaust("b")
+	w.expectCheck(w.Task("b", standing), fence.CheckConnections, fence.Yellow, "of 60 connections")
 	w.Move(10, "b")
 	w.Eventually("commit with the old primary as the standby", func(ctx context.Context) error { return client{app}.Write(ctx, 1) })
 	w.expectLoss("a", 0, "")
