@@ -15,7 +15,7 @@ var hitByDisaster = []string{fence.CheckRole, fence.CheckReplication, fence.Chec
 // plannedOnly has the checks that can refuse a planned switchover, but never a Disaster.
 var plannedOnly = []string{
 	fence.CheckErrant, fence.CheckConflicts, fence.CheckArchive, fence.CheckUnlogged, fence.CheckSlots, fence.CheckConnections, fence.CheckEvents,
-	fence.CheckFilters, fence.CheckMaintenance, fence.CheckForeign, checkEqual,
+	fence.CheckFilters, fence.CheckRestart, fence.CheckMaintenance, fence.CheckForeign, checkEqual,
 }
 
 // ofAnyMember has the checks that refuse a planned switchover at every member. The target catches up from the member with the highest position,

@@ -37,6 +37,7 @@ const (
 	CheckUnlogged    = "unlogged"    // the tables that a switchover would empty
 	CheckSlots       = "slots"       // the consumers of changes can go on at the new primary
 	CheckConnections = "connections" // applications can't use up the driver's connections
+	CheckRestart     = "restart"     // the primary would soon be back after a fence that restarts it
 	CheckEvents      = "events"      // scheduled events run at the primary only
 	CheckFilters     = "filters"     // the member replicates all data
 	CheckMaintenance = "maintenance" // no administrator has taken the member out of the keeper's care

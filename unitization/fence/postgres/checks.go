@@ -12,11 +12,8 @@ import (
 	"pentad.dev/pentad/unitization/fence"
 )
 
-// The names of the checks that only this driver makes.
-const (
-	checkNameMembers = "members"
-	checkNameRestart = "restart"
-)
+// checkNameMembers names a check that only this driver makes.
+const checkNameMembers = "members"
 
 // The limits of the checks.
 const (
@@ -211,7 +208,7 @@ func checkRestart(f facts, errStart error) fence.Check {
 	if f.Open && f.ToReplay > yellowReplay {
 		v.yellow(finding, "run CHECKPOINT at the primary before you approve a switchover")
 	}
-	return v.check(checkNameRestart, finding)
+	return v.check(fence.CheckRestart, finding)
 }
 
 func checkLag(primary fence.Member, l lag) fence.Check {
