@@ -58,6 +58,12 @@ type Database interface {
 	Close()
 }
 
+// Stopper is a Database whose server must be closed before it may stop cleanly. Its Launch.Shutdown is for a stop without the driver.
+type Stopper interface {
+	// PrepareStop returns the signal that stops the running server. It takes a few seconds at most, and may run beside a cancelled step.
+	PrepareStop(context.Context) syscall.Signal
+}
+
 // Step is one call of a Database.
 type Step struct {
 	Task

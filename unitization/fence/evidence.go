@@ -50,6 +50,9 @@ const (
 	CheckPermit  = "permit"  // the agent and a relay grant permits
 )
 
+// CheckCopy is reported only by a primary that must pause for another member's copy. The keeper then repeats its step.
+const CheckCopy = "copy"
+
 // Check is one finding about a member.
 type Check struct {
 	Name  string `json:"name"`

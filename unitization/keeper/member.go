@@ -143,7 +143,7 @@ func (m *member) run(ctx context.Context) (err error) {
 	if m.server != nil { // this doesn't wait for the worker, because a driver may hang
 		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), fuse.StopLimit)
 		defer cancel()
-		err = m.server.shutDown(stopping)
+		err = m.server.shutDown(stopping, m.db)
 	}
 	all.Wait()
 	m.db.Close()

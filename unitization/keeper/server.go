@@ -114,11 +114,15 @@ func (s *server) signals() fence.Launch {
 func (s *server) halt(ctx context.Context) error { return s.Stop(ctx, s.signals().Halt) }
 
 // shutDown stops the server cleanly, and for good.
-func (s *server) shutDown(ctx context.Context) error {
+func (s *server) shutDown(ctx context.Context, db fence.Database) error {
 	s.starting.Lock()
 	s.stopped = true
 	s.starting.Unlock()
-	if err := s.Stop(ctx, s.signals().Shutdown); err != nil {
+	signal := s.signals().Shutdown
+	if stopper, ok := db.(fence.Stopper); ok && s.PID() != 0 {
+		signal = stopper.PrepareStop(ctx)
+	}
+	if err := s.Stop(ctx, signal); err != nil {
 		return fmt.Errorf("stop the database: %w", err)
 	}
 	s.waiters.Wait()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
@@ -54,24 +55,38 @@ func (r *run) hide(ctx context.Context, hidden bool) error {
 }
 
 // shut closes the member. One that was closed already keeps its readers, unless they leave no connections for the other members.
-func (r *run) shut(ctx context.Context) error {
-	return r.orHalt(ctx, func(ctx context.Context) error {
-		var closed, hidden, crowded bool
-		err := r.db.QueryRowContext(ctx, `SELECT @@super_read_only, @@offline_mode, variable_value + ? > @@max_connections
+func (r *run) shut(ctx context.Context) error { return r.orHalt(ctx, r.close) }
+
+func (r *run) close(ctx context.Context) error {
+	var closed, hidden, crowded bool
+	err := r.db.QueryRowContext(ctx, `SELECT @@super_read_only, @@offline_mode, variable_value + ? > @@max_connections
 			FROM performance_schema.global_status WHERE variable_name = 'Threads_connected'`, spareConnections).Scan(&closed, &hidden, &crowded)
-		if err != nil || closed && (!crowded || r.Action() == fence.Follow) {
-			return err
-		}
-		r.Doing("close", "")
-		r.crowded.Store(crowded)
-		if err := r.hide(ctx, true); err != nil || closed {
-			return err
-		}
-		if err := r.refuseWrites(ctx); err != nil {
-			return err
-		}
-		return r.hide(ctx, hidden || crowded || r.Action() == fence.Follow)
-	})
+	if err != nil || closed && (!crowded || r.Action() == fence.Follow) {
+		return err
+	}
+	r.Doing("close", "")
+	r.crowded.Store(crowded)
+	if err := r.hide(ctx, true); err != nil || closed {
+		return err
+	}
+	if err := r.refuseWrites(ctx); err != nil {
+		return err
+	}
+	return r.hide(ctx, hidden || crowded || r.Action() == fence.Follow)
+}
+
+// PrepareStop implements fence.Stopper. In a clean stop, MySQL acknowledges the commits that wait for a replica. So only a closed server gets one.
+func (d *Driver) PrepareStop(ctx context.Context) syscall.Signal {
+	if d.startedClosed.Load() {
+		return shutdown
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	if err := d.step(ctx, fence.Step{}, (*run).enter, (*run).close); err != nil {
+		d.site.Log.Warn("halting the server, because the driver can't close it for a clean stop", "error", err)
+		return halt
+	}
+	return shutdown
 }
 
 // refuseWrites sets super_read_only. That holds new writes back, and waits for running ones. A commit that waits for a replica ignores KILL,

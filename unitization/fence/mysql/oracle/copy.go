@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,12 +87,9 @@ func (r *run) clone(ctx context.Context, primary peer) error {
 	}
 	r.Doing("copy", "preparing")
 	seed := r.scratch("seed")
-	args := []string{
-		"--datadir=" + seed, "--innodb-data-home-dir=" + seed, "--innodb-log-group-home-dir=" + seed, "--innodb-undo-directory=" + seed,
-		"--innodb-temp-data-file-path=ibtmp1:12M:autoextend", "--innodb-temp-tablespaces-dir=" + seed, "--innodb-doublewrite=OFF",
-		"--skip-log-bin", "--relay-log=relay", "--relay-log-index=relay.index", "--general-log=OFF", "--slow-query-log=OFF",
-		"--init-file=" + os.DevNull,
-		"--innodb-buffer-pool-size=64M", "--innodb-redo-log-capacity=32M", "--read-only=OFF", "--super-read-only=OFF",
+	args, err := r.recipientCommand(ctx, donor, seed)
+	if err != nil {
+		return err
 	}
 	if err := errors.Join(os.RemoveAll(r.scratch("")), os.MkdirAll(seed, 0o700)); err != nil {
 		return err
@@ -115,6 +113,22 @@ func (r *run) clone(ctx context.Context, primary peer) error {
 	return filepath.WalkDir(r.scratch("new"), func(path string, _ fs.DirEntry, err error) error { return cmp.Or(err, family.SyncPath(path)) })
 }
 
+// recipientCommand returns the command of a server that can receive the donor's data. It has none of the operator's options, because those
+// may name the member's files, or plugins that a new server lacks. See "Remote Cloning Prerequisites" in MySQL's manual.
+func (r *run) recipientCommand(ctx context.Context, donor *session, dataDir string) ([]string, error) {
+	variables, err := donor.Named(ctx, "SHOW GLOBAL VARIABLES")
+	var options []string
+	for _, name := range []string{"innodb_page_size", "innodb_data_file_path", "character_set_server", "collation_server", "character_set_filesystem"} {
+		options = append(options, "--"+name+"="+variables[name])
+	}
+	// A program such as numactl may come before the server's.
+	program := max(0, slices.IndexFunc(r.site.Command, func(word string) bool { return filepath.Base(word) == "mysqld" && word[0] != '-' }))
+	return slices.Concat(r.site.Command[:program+1], []string{
+		"--no-defaults", "--datadir=" + dataDir, "--skip-log-bin", "--secure-file-priv=NULL", "--performance-schema=OFF", "--auto-generate-certs=OFF",
+		"--innodb-redo-log-capacity=32M", "--innodb-use-native-aio=OFF", "--loose-mysql-native-password=ON", "--loose-federated=ON",
+	}, options), err
+}
+
 // transfer waits until no other member copies from the donor, and runs the clone. The donor frees the lock of a member that is silent for a minute.
 func (r *run) transfer(ctx context.Context, donor, recipient *session, from fence.Member) error {
 	host, port, err1 := net.SplitHostPort(from.Address)
@@ -122,7 +136,7 @@ func (r *run) transfer(ctx context.Context, donor, recipient *session, from fenc
 	err := errors.Join(err1, err2, donor.Exec(ctx, "SET wait_timeout = 60"),
 		recipient.Exec(ctx, "SET GLOBAL clone_valid_donor_list = ?, GLOBAL clone_ssl_ca = ?", from.Address, r.config.CAFile))
 	for locked := false; err == nil && !locked; {
-		if err = donor.QueryRowContext(ctx, "SELECT GET_LOCK('pentad.copy', 1)").Scan(&locked); err == nil && !locked {
+		if err = donor.QueryRowContext(ctx, "SELECT GET_LOCK(?, 1)", copyLock).Scan(&locked); err == nil && !locked {
 			r.Doing("queue", "another member is copying from "+from.Name)
 		}
 	}

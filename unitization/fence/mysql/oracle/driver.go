@@ -31,7 +31,7 @@ const (
 	stepSchema = "information_schema"
 )
 
-// Driver drives one member. It implements fence.Database and fence.Lookout.
+// Driver drives one member.
 type Driver struct {
 	config mysql.Config
 	site   fence.Site
@@ -48,6 +48,7 @@ type Driver struct {
 
 var (
 	_ fence.Database = (*Driver)(nil)
+	_ fence.Stopper  = (*Driver)(nil)
 	_ fence.Lookout  = (*Driver)(nil)
 )
 

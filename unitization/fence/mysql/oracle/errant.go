@@ -31,6 +31,8 @@ type origin struct {
 	Good   set    `json:"good,omitempty"`
 	Source string `json:"source,omitempty"`
 	Marks  int    `json:"marks,omitempty"`
+	// Marking is the number of marks that Open must reach at an errant member. A repeated Open so adds no second one.
+	Marking int `json:"marking,omitempty"`
 	// Stuck is what the member had when it failed to apply a transaction.
 	Stuck *set `json:"stuck,omitempty"`
 	// Binlog identifies the binlog of a primary.

@@ -36,6 +36,7 @@ type facts struct {
 	// blocked is for how many seconds the applier has waited for a lock. large are the transactions with a long rollback.
 	clients, blocked                                    uint64
 	grants, filters, volatile, obstacles, events, large []string
+	blocksCopy                                          bool
 	lag                                                 time.Duration
 	lagBytes                                            uint64
 }
@@ -62,6 +63,10 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	evidence := fence.Evidence{
 		Checks: append(f.checks(), family.CheckDisk(free, total)), Version: fmt.Sprintf("%d.%d", major, minor),
 		Lineage: f.own.lineage, Instance: f.own.uuid, Lag: f.lag, LagBytes: f.lagBytes, Settings: map[string]string{},
+	}
+	if f.blocksCopy {
+		evidence.Checks = append(evidence.Checks, family.Yellow(fence.CheckCopy, "Wait for the copy, or bring another replica back.",
+			"No replica can acknowledge writes, and waiting commits would block a member's copy. So the primary closes until the copy has ended."))
 	}
 	for _, name := range compared {
 		evidence.Settings[name] = f.variables[name]
@@ -95,6 +100,9 @@ func (d *Driver) gather(ctx context.Context, f *facts) error {
 		return err
 	}
 	if f.obstacles, err = copyObstacles(ctx, s); err != nil {
+		return err
+	}
+	if f.blocksCopy, err = blocksCopy(ctx, s, f.task); err != nil {
 		return err
 	}
 	if err := d.compare(ctx, s, f); err != nil {

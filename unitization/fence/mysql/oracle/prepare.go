@@ -32,7 +32,7 @@ var forced = []string{
 
 // Prepare implements fence.Database.
 func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
-	launch, dir := fence.Launch{Halt: halt, Shutdown: shutdown, Args: []string{plugins}}, d.config.DataDir
+	launch, dir := fence.Launch{Halt: halt, Shutdown: halt, Args: []string{plugins}}, d.config.DataDir
 	for _, setting := range forced {
 		launch.Args = append(launch.Args, "--"+setting)
 	}
@@ -70,8 +70,16 @@ func (d *Driver) adopt(ctx context.Context, args []string) error {
 	d.probing.Store(true)
 	defer d.probing.Store(false)
 	d.site.Log.Info("starting the server once without a network, to see whether it is a replica")
-	err := d.private(ctx, nil, args, shutdown, d.login, func(s *session) error {
-		l, named, err := links(ctx, s)
+	// A large server may need longer than the keeper's time limit, at each attempt.
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		if !errors.Is(context.Cause(ctx), fence.ErrTimeout) {
+			cancel()
+		}
+	})()
+	err := d.private(patient, nil, slices.Concat(d.site.Command, args), shutdown, d.login, func(s *session) error {
+		l, named, err := links(patient, s)
 		if err != nil {
 			return err
 		}

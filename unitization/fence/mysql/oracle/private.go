@@ -17,7 +17,7 @@ import (
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
-// runServer runs the operator's command with more arguments, without a network. It sends the signal when ctx ends.
+// runServer runs a server's command without a network. It sends the signal when ctx ends.
 func (d *Driver) runServer(ctx context.Context, lock *os.File, signal syscall.Signal, args ...string) error {
 	logFile := filepath.Join(d.site.Folder, "private-server.log")
 	if err := os.MkdirAll(d.site.Folder, 0o700); err != nil {
@@ -28,8 +28,8 @@ func (d *Driver) runServer(ctx context.Context, lock *os.File, signal syscall.Si
 		return err
 	}
 	defer out.Close()
-	cmd := family.Command(ctx, lock, d.site.Command[0], slices.Concat(d.site.Command[1:], args, []string{
-		"--skip-networking", "--loose-mysqlx=OFF", "--event-scheduler=DISABLED", "--log-error=" + logFile,
+	cmd := family.Command(ctx, lock, args[0], slices.Concat(args[1:], []string{
+		"--skip-networking", "--event-scheduler=DISABLED", "--log-error=" + logFile,
 		"--innodb-buffer-pool-load-at-startup=OFF", "--innodb-buffer-pool-dump-at-shutdown=OFF",
 	})...)
 	cmd.Env = append(os.Environ(), "NOTIFY_SOCKET=") // systemd must not take its messages for the keeper's
@@ -55,7 +55,9 @@ func (d *Driver) private(ctx context.Context, lock *os.File, args []string, end 
 	defer os.RemoveAll(dir)
 	socket := filepath.Join(dir, "socket")
 	ended, stop := background(ctx, func(ctx context.Context) error {
-		err := d.runServer(ctx, lock, end, slices.Concat(args, []string{"--socket=" + socket, "--pid-file=" + filepath.Join(dir, "pid")})...)
+		err := d.runServer(ctx, lock, end, slices.Concat(args, []string{
+			"--socket=" + socket, "--loose-mysqlx-socket=" + socket + "x", "--pid-file=" + filepath.Join(dir, "pid"),
+		})...)
 		return cmp.Or(err, errors.New("the server has ended at once: remove --daemonize from its command"))
 	})
 	defer stop()

@@ -146,7 +146,7 @@ func (r *run) promote(ctx context.Context) error {
 
 // Open implements fence.Database.
 func (d *Driver) Open(ctx context.Context, step fence.Step) error {
-	return d.step(ctx, step, (*run).connect, (*run).mayOpen, (*run).promote, (*run).open, (*run).enableEvents)
+	return d.step(ctx, step, (*run).connect, (*run).pauseForCopy, (*run).mayOpen, (*run).promote, (*run).open, (*run).enableEvents)
 }
 
 func (r *run) mayOpen(ctx context.Context) error {
@@ -186,12 +186,15 @@ func (r *run) open(ctx context.Context) error {
 		return err
 	}
 	r.Doing("open", "")
+	if o.Errant != "" {
+		o.Marking = cmp.Or(o.Marking, own.marks+1)
+	}
 	token, wasSynchronous := max(r.Order.Token, own.token), false
 	err = r.note(func(n *notes) {
 		wasSynchronous = n.Primary != nil && n.Primary.Synchronous
 		n.Primary = &primaryNote{Token: token, UUID: own.uuid, Synchronous: r.Acknowledgements > 0}
 		if !own.open || o.Errant != "" {
-			n.Origin = origin{UUID: own.uuid, Errant: o.Errant, Binlog: newWitness(r.config.DataDir, own)}
+			n.Origin = origin{UUID: own.uuid, Errant: o.Errant, Marking: o.Marking, Binlog: newWitness(r.config.DataDir, own)}
 		}
 	})
 	switch {
@@ -224,26 +227,25 @@ func (r *run) open(ctx context.Context) error {
 	}
 	family.KeepReserve(r.config.DataDir, r.site.Log)
 	if o.Errant != "" {
-		if err := r.acceptErrant(ctx, own); err != nil {
+		if err := r.acceptErrant(ctx, own, o); err != nil {
 			return err
 		}
 	}
-	return r.db.Exec(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
+	if _, _, err := r.vet(ctx, nil); err != nil { // some settings make only an open member errant
+		return err
+	}
+	return r.commit(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
 }
 
 // acceptErrant makes the data of an errant primary the store's data. The mark in the token's row makes all older copies errant instead.
-func (r *run) acceptErrant(ctx context.Context, before view) error {
-	if before.token >= r.Order.Token {
-		err := r.db.Exec(ctx, "UPDATE pentad.token SET errant = errant + 1, fork = ? WHERE token = ?", before.executed.String(), before.token)
+func (r *run) acceptErrant(ctx context.Context, before view, o origin) error {
+	if before.token >= r.Order.Token && before.marks < o.Marking {
+		err := r.commit(ctx, "UPDATE pentad.token SET errant = errant + 1, fork = ? WHERE token = ?", before.executed.String(), before.token)
 		if err != nil {
 			return err
 		}
 	}
-	if err := r.note(func(n *notes) { n.Origin.Errant = "" }); err != nil {
-		return err
-	}
-	_, _, err := r.vet(ctx, nil)
-	return err
+	return r.note(func(n *notes) { n.Origin.Errant, n.Origin.Marking = "", 0 })
 }
 
 // admitReplicas gives the other members a moment to connect before applications use up all connections again.
