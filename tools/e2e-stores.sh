@@ -26,6 +26,7 @@ flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || 
 go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
 # The keeper's other tests need no servers, and are part of make test.
 go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitization/keeper
-# A pair runs under real servers, agents and keepers.
+# These stores run under real servers, agents and keepers.
+[ -n "${ALL:-}" ] || flags+=(-skip Patroni)
 go build -o .bin/pentad ./cmd/pentad
-PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" ./e2e-multicluster/pairs
+PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" ./e2e-multicluster/stores

@@ -1,16 +1,11 @@
 //go:build e2e
 
-package pairs
+package stores
 
 import (
 	"context"
 	"database/sql"
-	"io"
-	"log/slog"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -19,106 +14,27 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 )
 
-// patience limits each wait. It is long, because the machine may be busy.
-const patience = 3 * time.Minute
-
 // pair is an estate with the store "pair", whose members are in hz-a and sh-a.
 type pair struct {
-	*testing.T
-	site           *dev.Site
-	client         *client.Client
-	store          dev.BankStore
-	binary, driver string
+	*estate
+	store dev.BankStore
+	// driver is the name of the driver for package sql.
+	driver string
 }
+
+const createNotes = "CREATE TABLE IF NOT EXISTS notes (id int PRIMARY KEY)"
 
 func start(t *testing.T, bank dev.BankConfig) *pair {
 	bank.Pair = true
-	p := &pair{T: t, binary: os.Getenv("PENTAD_BINARY"), driver: map[string]string{v1alpha1.DriverPostgres: "pgx", v1alpha1.DriverMySQL: "mysql"}[bank.Driver]}
-	if p.binary == "" {
-		t.Fatal("PENTAD_BINARY must name the executable of Pentad: run make e2e-stores")
-	}
-	data := filepath.Join(t.TempDir(), "data")
-	var err error
-	p.site, err = dev.Open(dev.Config{
-		Estate: dev.BankEstate, Data: data, Binary: p.binary, Bank: &bank, ShareCores: true, Out: io.Discard, Log: slog.New(slog.DiscardHandler),
-		ElectionTimeout: 3 * time.Second, StopGrace: 20 * time.Second,
-	})
-	p.must(err)
-	t.Cleanup(p.site.Close)
-	t.Cleanup(p.site.Down)
+	p := &pair{estate: startEstate(t, "pair", &bank), driver: map[string]string{v1alpha1.DriverPostgres: "pgx", v1alpha1.DriverMySQL: "mysql"}[bank.Driver]}
 	p.store = p.site.Bank()[0]
-	t.Cleanup(func() {
-		for _, m := range p.store.Members {
-			if log, _ := os.ReadFile(filepath.Join(data, "logs", m.Keeper+".log")); t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", m.Keeper, log[max(0, len(log)-6000):])
-			}
-		}
-	})
-	p.must(p.site.Up(t.Context()))
-	p.client, err = p.site.Client(patience)
-	p.must(err)
-	t.Cleanup(func() { p.client.Close() })
-	p.until("the first primary takes writes", func() bool {
-		return p.exec("hz-a", patience, "CREATE TABLE IF NOT EXISTS notes (id int PRIMARY KEY)") == nil
-	})
+	p.succeeds("the first primary takes writes", func() error { return p.exec("hz-a", patience, createNotes) })
 	p.shows("writes stop when any one fails", "store", "show", "pair")
 	return p
-}
-
-func (p *pair) must(err error) {
-	p.Helper()
-	if err != nil {
-		p.Fatal(err)
-	}
-}
-
-func (p *pair) until(what string, done func() bool) {
-	p.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(500 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			out, _ := p.run("store", "show", "pair")
-			p.Fatalf("waited in vain until %s:\n%s", what, out)
-		}
-	}
-}
-
-func (p *pair) run(args ...string) (string, error) {
-	out, err := exec.CommandContext(p.Context(), p.binary, append(args, "--kubeconfig", p.site.Kubeconfig())...).CombinedOutput()
-	return string(out), err
-}
-
-// shows repeats a command until its output matches, and returns the last group of the match.
-func (p *pair) shows(pattern string, args ...string) string {
-	p.Helper()
-	var out string
-	defer func() { p.Logf("$ pentad %s\n%s", strings.Join(args, " "), out) }()
-	var match []string
-	p.until("the output has "+pattern, func() bool {
-		out, _ = p.run(args...)
-		match = regexp.MustCompile(pattern).FindStringSubmatch(out)
-		return match != nil
-	})
-	return match[len(match)-1]
-}
-
-// plan runs a command that plans a switchover, and returns the arguments of its approval.
-func (p *pair) plan(command string) []string {
-	p.Helper()
-	return strings.Fields(p.shows(`To begin it, run: pentad (.*)`, strings.Fields(command)...))
-}
-
-// moves plans a switchover, approves it when its precheck allows that, and returns its name when it is done.
-func (p *pair) moves(command string) string {
-	p.Helper()
-	approval := p.plan(command)
-	p.shows(`: (Approved|Frozen|Fencing)\n`, approval...)
-	p.shows(`: \w+, Done\n`, "switchover", "explain", approval[2])
-	return approval[2]
 }
 
 func (p *pair) open(center string) *sql.DB {
@@ -148,13 +64,6 @@ func (p *pair) has(center, id string) bool {
 	n := 0
 	p.until("member "+center+" answers", func() bool { return db.QueryRow("SELECT count(*) FROM notes WHERE id = "+id).Scan(&n) == nil })
 	return n == 1
-}
-
-// powerOff stops the keeper of a member, and with it the database.
-func (p *pair) powerOff(center string) { p.site.Supervisor().Stop(p.store.Member(center).Keeper) }
-
-func (p *pair) powerOn(center string) {
-	p.must(p.site.Supervisor().Start(p.store.Member(center).Keeper))
 }
 
 func (p *pair) object() *v1alpha1.Store {
@@ -264,4 +173,39 @@ func TestAStoreMovesOnItsOwnAndAnEditIsProvedWithPermits(t *testing.T) {
 	if !p.has("hz-a", "1") || !p.has("hz-a", "2") {
 		t.Fatal("the survivor lacks an acknowledged write")
 	}
+}
+
+func TestAPrimaryWithAPermitKeepsItsSessionsWithoutItsAgentOrItsRelay(t *testing.T) {
+	const away = 15 * time.Second // more than twice the life of a permit
+	p := start(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres})
+	db := p.open("hz-a")
+	defer db.Close()
+	session, err := db.Conn(t.Context()) // it never connects again
+	p.must(err)
+	defer session.Close()
+	id := 0
+	for _, name := range []string{dev.RelayName("hz-a", 1), dev.AgentName("hz-a")} {
+		p.shows("Green +hz-a +permit", "store", "show", "pair")
+		p.site.Supervisor().Kill(name)
+		for end := time.Now().Add(away); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
+			id++
+			if _, err := session.ExecContext(t.Context(), fmt.Sprintf("INSERT INTO notes VALUES (%d)", id)); err != nil {
+				t.Fatalf("without %s: %v", name, err)
+			}
+		}
+		p.shows("Yellow +hz-a +permit|Red +hz-a +findings", "store", "show", "pair")
+		p.must(p.site.Supervisor().Start(name))
+	}
+}
+
+func TestADisasterThatPromotesAnErrantMemberReportsAnUnknownLoss(t *testing.T) {
+	p := start(t, dev.BankConfig{Driver: v1alpha1.DriverMySQL, NoPermits: true})
+	p.has("sh-a", "0") // it waits for the table
+	p.machine("sh-a").administer("FLUSH PRIVILEGES")
+	p.shows("Red +sh-a +errant", "store", "show", "pair")
+	p.shows("check errant of member sh-a", p.plan("store move pair --to sh-a")...)
+	p.powerOff("hz-a")
+	disaster := p.moves("store move pair --to sh-a --mode Disaster --without-standby --old-primary PoweredOff")
+	p.powerOn("hz-a")
+	p.shows("lost: unknown.*errant", "switchover", "explain", disaster)
 }
