@@ -80,7 +80,7 @@ type StoreMember struct {
 	// In a Disaster, an Asynchronous store loses what was not copied yet.
 	// +optional
 	Postgres *DatabaseDriver `json:"postgres,omitempty"`
-	// mysql is the driver for MariaDB with GTID replication. A fence ends all sessions and sets read_only, so it doesn't stop accounts with
+	// mysql is the driver for MySQL and MariaDB with GTIDs. A fence ends all sessions and sets read_only. In MariaDB, it doesn't stop accounts with
 	// the privilege READ_ONLY ADMIN. Synchronous means semi-synchronous without a time limit, and allows at most three members. In a
 	// Disaster, an Asynchronous store loses what was not copied yet.
 	// +optional

@@ -46,7 +46,7 @@ func validateGuarantees(path *field.Path, spec *StoreSpec) field.ErrorList {
 	}
 	switch {
 	case driver == DriverMySQL && synchronous && len(spec.Members) > maxSemiSynchronous:
-		replication(fmt.Sprintf("MariaDB waits for one replica, which makes no majority of %d members: declare at most %d members, or Asynchronous",
+		replication(fmt.Sprintf("the driver mysql waits for one replica, which makes no majority of %d members: declare at most %d members, or Asynchronous",
 			len(spec.Members), maxSemiSynchronous))
 	case driver == DriverQuorum && !synchronous:
 		replication("must be Synchronous with the driver quorum: a majority of the members has each acknowledged write")

@@ -39,6 +39,8 @@ type machine struct {
 	resolved           string
 	// before is called at the start of each call of the driver. Its error fails the call.
 	before func(context.Context, fence.Action, fence.Step) error
+	// wrap returns a driver that extends the model's. It may be nil.
+	wrap func(*life) fence.Database
 
 	mu sync.Mutex
 	// The disk.
@@ -147,6 +149,9 @@ func (w *machine) startKeeper() {
 		fuse:    lifeFuse{l}, command: []string{"model"}, resolved: w.resolved, log: log, metrics: newMetrics(),
 		build: func(site fence.Site) (fence.Database, error) {
 			l.site = site
+			if w.wrap != nil {
+				return w.wrap(l), nil
+			}
 			return l, nil
 		},
 	}

@@ -8327,7 +8327,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref common.ReferenceCallb
 					},
 					"mysql": {
 						SchemaProps: spec.SchemaProps{
-							Description: "mysql is the driver for MariaDB with GTID replication. A fence ends all sessions and sets read_only, so it doesn't stop accounts with the privilege READ_ONLY ADMIN. Synchronous means semi-synchronous without a time limit, and allows at most three members. In a Disaster, an Asynchronous store loses what was not copied yet.",
+							Description: "mysql is the driver for MySQL and MariaDB with GTIDs. A fence ends all sessions and sets read_only. In MariaDB, it doesn't stop accounts with the privilege READ_ONLY ADMIN. Synchronous means semi-synchronous without a time limit, and allows at most three members. In a Disaster, an Asynchronous store loses what was not copied yet.",
 							Ref:         ref(v1alpha1.DatabaseDriver{}.OpenAPIModelName()),
 						},
 					},

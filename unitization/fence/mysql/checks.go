@@ -63,7 +63,7 @@ func (f *facts) server() fence.Check {
 	version := f.variables["version"]
 	switch major, minor, _ := parseVersion(version); {
 	case !strings.Contains(version, "MariaDB"):
-		return red(fence.CheckServer, "Use MariaDB, or the driver webhook.", "The server has the version %q: %v.", version, errOracle)
+		return red(fence.CheckServer, "Correct the keeper's command or socket.", "The server has the version %q: %v.", version, errOracle)
 	case major < 10 || major == 10 && minor < 11:
 		return red(fence.CheckServer, "Upgrade to MariaDB 10.11.", "MariaDB %d.%d is too old: there, the privilege SUPER gets past read_only.", major, minor)
 	case major != 10:

@@ -215,7 +215,7 @@ func (r *run) checkServer(ctx context.Context) error {
 	return nil
 }
 
-var errOracle = errors.New("the driver works only with MariaDB: Oracle's MySQL has other GTIDs, and is not tested; use the driver webhook for it")
+var errOracle = errors.New("the keeper's command starts MariaDB, not Oracle's MySQL: correct the command, dataDir or socket")
 
 func sleep(ctx context.Context, d time.Duration) error {
 	select {

@@ -96,7 +96,7 @@ func (d *Driver) unreachable(err error) []fence.Check {
 	remedy := "Read the server's error log, and check the field socket in the keeper's configuration."
 	switch {
 	case errors.Is(err, errOracle):
-		remedy = "Use MariaDB, or the driver webhook."
+		remedy = "Correct the keeper's command or socket."
 	case isError(err, errFull):
 		remedy = "End some sessions, and limit the applications' accounts with MAX_USER_CONNECTIONS."
 	case final(err):

@@ -5,6 +5,7 @@ package oracle_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"testing"
 
@@ -215,4 +216,18 @@ func TestOnlyReplicaGetsACopyWhileCommitsWaitForIt(t *testing.T) {
 	g.Must(<-copied)
 	g.write("a", 1)
 	g.AwaitCopies("a")
+}
+
+func TestPrimaryThatWasRestoredFromABackup(t *testing.T) {
+	g := start(t, 2, 1)
+	dir := g.member("a").Config.DataDir
+	g.sql("a", "CLONE LOCAL DATA DIRECTORY = ?", dir+".backup")
+	g.write("a", 3)
+	g.halt("a")
+	g.Must(errors.Join(os.RemoveAll(dir), os.Rename(dir+".backup", dir)))
+	g.fails(g.Try(t.Context(), "a", open("a", 0), nil), "has lost its transactions")
+	g.Move(10, "b")
+	g.loss("a", "was replaced")
+	g.AwaitCopies("b")
+	g.complete("a")
 }

@@ -51,6 +51,8 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 	if err != nil {
 		return launch, err
 	}
+	// Without this, a former primary that was restored from a backup would silently ignore its own later transactions. It needs GTIDs.
+	launch.Args = append(launch.Args, "--replicate-same-server-id")
 	err = d.note(func(n *notes) {
 		s := n.Server
 		if (s.Unwritten || s.Unsynced && (s.Boot == "" || s.Boot != bootID())) && family.Crashed(dir, s.BinlogIndex) {
@@ -79,12 +81,12 @@ func (d *Driver) adopt(ctx context.Context, args []string) error {
 		}
 	})()
 	err := d.private(patient, nil, slices.Concat(d.site.Command, args), shutdown, d.login, func(s *session) error {
-		l, named, err := links(patient, s)
-		if err != nil {
-			return err
+		v, err := look(patient, s)
+		if err != nil || !v.logs {
+			return cmp.Or(err, errNoGTIDs)
 		}
 		return d.note(func(n *notes) {
-			if n.WasPrimary = new(l == nil && len(named) == 0); *n.WasPrimary {
+			if n.WasPrimary = new(v.link == nil && len(v.named) == 0); *n.WasPrimary {
 				n.Primary = &primaryNote{}
 			}
 		})

@@ -155,7 +155,7 @@ func (r *run) mayOpen(ctx context.Context) error {
 	case err != nil:
 		return err
 	case !own.logs:
-		return errors.New("the server logs no GTIDs: set log_bin, gtid_mode = ON and enforce_gtid_consistency = ON")
+		return errNoGTIDs
 	case token != 0 && own.token > token:
 		return fmt.Errorf("%w: the table pentad.token has %d, and the order has %d", fence.ErrLowerToken, own.token, token)
 	case own.open || own.token < token:
@@ -193,7 +193,7 @@ func (r *run) open(ctx context.Context) error {
 	err = r.note(func(n *notes) {
 		wasSynchronous = n.Primary != nil && n.Primary.Synchronous
 		n.Primary = &primaryNote{Token: token, UUID: own.uuid, Synchronous: r.Acknowledgements > 0}
-		if !own.open || o.Errant != "" {
+		if !own.open || o.Known || o.Errant != "" {
 			n.Origin = origin{UUID: own.uuid, Errant: o.Errant, Marking: o.Marking, Binlog: newWitness(r.config.DataDir, own)}
 		}
 	})

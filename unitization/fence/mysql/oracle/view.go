@@ -16,6 +16,8 @@ import (
 
 var errNoSetup = errors.New("the table pentad.token is missing or empty: run the setup SQL of " + guide + " at the primary")
 
+var errNoGTIDs = errors.New("the server logs no GTIDs: set log_bin, gtid_mode = ON and enforce_gtid_consistency = ON")
+
 // view is what a server says about its data and its role.
 type view struct {
 	// open is the opposite of read_only, and logs says that the binlog and GTIDs are on. flagged says that the member's driver has found it errant.
