@@ -280,7 +280,12 @@ func (s *supervisor) stop() (err error) {
 	}
 	k.limit(5*time.Second, "stop")
 	<-k.gone
-	return cmp.Or(err, k.reason)
+	if _, reported := errors.AsType[*failure](k.reason); reported {
+		return cmp.Or(err, k.reason)
+	} else if k.reason != nil { // after an error, a service manager would start the database again
+		s.log.Warn("the keeper did not end cleanly", "error", k.reason)
+	}
+	return err
 }
 
 // close ends all that is left.

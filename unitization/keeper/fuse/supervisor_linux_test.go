@@ -1,7 +1,6 @@
 package fuse
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -301,7 +300,7 @@ func TestTheEndOfTheFuseEndsTheServerAndTheKeeper(t *testing.T) {
 			u.signal(fuseLock, c.timer)
 			u.must(errors.Join(syscall.Kill(keeper, c.keeper), u.cmd.Process.Signal(c.fuse)))
 			err := u.cmd.Wait()
-			if cmp.Or(c.keeper, c.fuse) == syscall.SIGTERM && err != nil || c.fuse != syscall.SIGKILL && (u.serverLives() || u.read(PIDFile) != "") {
+			if c.fuse != syscall.SIGKILL && (err != nil || u.serverLives() || u.read(PIDFile) != "") {
 				t.Errorf("got %v, the server %v and the keeper %q", err, u.holders(serverLock), u.read(PIDFile))
 			}
 			u.eventually("all have ended", func() bool { return !u.serverLives() && len(descriptors(keeper)) == 0 })
