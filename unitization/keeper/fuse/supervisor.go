@@ -32,7 +32,10 @@ const (
 	stableRun = 2 * time.Second
 )
 
-var errStopping = errors.New("the fuse is stopping")
+var (
+	errStopping   = errors.New("the fuse is stopping")
+	errStatusZero = errors.New("exit status 0")
+)
 
 // supervisor is the long-lived parent of the keepers, and of the Fuse that runs the server.
 type supervisor struct {
@@ -113,9 +116,7 @@ func (s *supervisor) run(ctx context.Context, reloads <-chan os.Signal) error {
 		case p := <-s.progress:
 			s.advance(p)
 		case <-s.candidate.ended():
-			s.candidate.close()
-			s.reloadFailed(cmp.Or(s.candidate.reason, fmt.Errorf("%s has ended without starting a keeper", s.program)))
-			s.candidate = nil
+			s.candidateEnded()
 		case <-s.keeper.ended():
 			if k := s.keeper; k.reason == nil && !k.ready.IsZero() || ctx.Err() != nil { // the keeper has got SIGTERM too
 				return nil
@@ -146,6 +147,17 @@ func (s *supervisor) reload() (err error) {
 		b.close()
 	}
 	return err
+}
+
+func (s *supervisor) candidateEnded() {
+	c := s.candidate
+	s.candidate = nil
+	if c.close(); c.killed.Load() != nil {
+		s.reloadFailed(c.reason)
+		return
+	}
+	s.reloadFailed(fmt.Errorf("%s has ended without starting a keeper (%w): its output is in the log; a release of level 4 needs a restart instead",
+		s.program, cmp.Or(c.reason, errStatusZero)))
 }
 
 func (s *supervisor) reloadFailed(err error) {
@@ -227,7 +239,7 @@ func (s *supervisor) keeperEnded() {
 		s.promote()
 		return
 	}
-	reason, ran := cmp.Or(k.reason, errors.New("exit status 0")), time.Duration(0)
+	reason, ran := cmp.Or(k.reason, errStatusZero), time.Duration(0)
 	if !k.ready.IsZero() {
 		ran = time.Since(k.ready)
 	}
