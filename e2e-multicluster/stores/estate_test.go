@@ -39,16 +39,20 @@ type estate struct {
 }
 
 // startEstate starts an estate. If bank is nil, the caller adds the keepers and declares the store.
-func startEstate(t *testing.T, store string, bank *dev.BankConfig) *estate {
+func startEstate(t *testing.T, store string, bank *dev.BankConfig, options ...func(*dev.Config)) *estate {
 	e := &estate{T: t, name: store, data: filepath.Join(t.TempDir(), "data"), binary: os.Getenv("PENTAD_BINARY")}
 	if e.binary == "" {
 		t.Fatal("PENTAD_BINARY must name the executable of Pentad: run make e2e-stores")
 	}
-	var err error
-	e.site, err = dev.Open(dev.Config{
+	config := dev.Config{
 		Estate: dev.BankEstate, Data: e.data, Binary: e.binary, Bank: bank, ShareCores: true, Out: io.Discard, Log: slog.New(slog.DiscardHandler),
 		ElectionTimeout: 3 * time.Second, StopGrace: 20 * time.Second,
-	})
+	}
+	for _, option := range options {
+		option(&config)
+	}
+	var err error
+	e.site, err = dev.Open(config)
 	e.must(err)
 	t.Cleanup(e.site.Close)
 	t.Cleanup(e.site.Down)
