@@ -123,7 +123,8 @@ func (m *member) orderCheck(now time.Time) fence.Check {
 	case m.failure != nil:
 		return check(fence.Red, fmt.Sprintf("%s fails: %v", task.Action(), m.failure), readLog)
 	case m.job != nil && now.Sub(m.job.progressed) >= stepLimit:
-		return check(fence.Red, "the driver may hang: "+m.doing(), "check the database's disk and the keeper's log; a reload of the keeper repeats the step, and a restart closes the member")
+		return check(fence.Red, "the driver may hang: "+m.doing(),
+			"check the database's disk and the keeper's log; a reload of the keeper repeats the step, and a restart closes the member")
 	default:
 		return check(fence.Yellow, task.Action().String()+" is under way", "wait until it has ended")
 	}

@@ -389,7 +389,8 @@ func TestAsProcessOneAKeeperIsReplacedAndAHaltedServerReturns(t *testing.T) {
 func TestVersionOneOfTheProtocolStays(t *testing.T) {
 	const note, failed = `"note":{"data":{},"shutdown":2}`, `"failure":{"text":"t","usage":true,"expired":true}`
 	for want, message := range map[string]any{
-		`{"id":1,"op":"o","version":1,"fixed":{"a":"b"},"folder":"f","dataDir":"d",` + note + `,"timer":5,"command":["c"],"pid":7,"signal":3,` + failed + `}`: &call{},
+		`{"id":1,"op":"o","version":1,"fixed":{"a":"b"},"folder":"f","dataDir":"d",` +
+			note + `,"timer":5,"command":["c"],"pid":7,"signal":3,` + failed + `}`: &call{},
 		`{"id":1,"welcome":{"version":1,"config":"YQ==","replaces":true,"pid":7,"armed":true,` + note + `},"news":{"leave":true,"reloadFailure":"r"},` +
 			note + `,"timer":5,"pid":7,"expired":true,"stopped":true,` + failed + `}`: &reply{},
 	} {
