@@ -85,15 +85,10 @@ func (e *estate) keeperOf(center string) string { return "keeper-" + e.name + "-
 
 // startKeeper starts the keeper of a database that something else runs, and returns the keeper's address.
 func (e *estate) startKeeper(place dev.Place, drivers keeper.Drivers) string {
-	dir, domain := e.TempDir(), e.site.Estate().TrustDomain
 	config := keeper.Config{
-		Store: e.name, Center: place.Center, DataDir: dir + "/keeper", Listen: keeper.Listen{GRPC: loopback.Address(e.T)}, Drivers: drivers,
-		Certificates: identity.Files{Cert: dir + "/tls.crt", Key: dir + "/tls.key", CA: dir + "/ca.crt"}, Agent: keeper.Agent{Cluster: place.Cluster()},
+		Store: e.name, Center: place.Center, DataDir: e.TempDir() + "/keeper", Listen: keeper.Listen{GRPC: loopback.Address(e.T)}, Drivers: drivers,
+		Certificates: e.issue(link.Name(e.name, place.Center)), Agent: keeper.Agent{Cluster: place.Cluster()},
 	}
-	authorities, err := ca.OpenAuthorities(filepath.Join(e.data, "certificates", "authorities"), domain, time.Hour)
-	e.must(err)
-	id := identity.ID{TrustDomain: domain, Role: identity.RoleWorkload, Name: link.Name(e.name, place.Center)}
-	e.must(authorities.Issue(ca.Request{ID: id, Validity: 24 * time.Hour}, config.Certificates))
 	text, err := yaml.Marshal(config)
 	e.must(err)
 	e.launch(dev.Spec{
@@ -101,6 +96,17 @@ func (e *estate) startKeeper(place dev.Place, drivers keeper.Drivers) string {
 		Listeners: []dev.Listener{{Name: "grpc", Address: config.Listen.GRPC}},
 	})
 	return config.Listen.GRPC
+}
+
+// issue returns a new certificate of a workload.
+func (e *estate) issue(name string) identity.Files {
+	dir, domain := e.TempDir(), e.site.Estate().TrustDomain
+	files := identity.Files{Cert: dir + "/tls.crt", Key: dir + "/tls.key", CA: dir + "/ca.crt"}
+	authorities, err := ca.OpenAuthorities(filepath.Join(e.data, "certificates", "authorities"), domain, time.Hour)
+	e.must(err)
+	id := identity.ID{TrustDomain: domain, Role: identity.RoleWorkload, Name: name}
+	e.must(authorities.Issue(ca.Request{ID: id, Validity: 24 * time.Hour}, files))
+	return files
 }
 
 // fileWith returns the path of a new file with this text.
