@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
+
+	"pentad.dev/pentad/unitization/fence"
 )
 
 const (
@@ -133,6 +136,27 @@ func (r *run) close(ctx context.Context, haltWaiting bool) error {
 	}
 	r.site.Log.Warn("ending the server, because it didn't close", "error", err)
 	return r.restart(ctx, halt)
+}
+
+var _ fence.Stopper = (*Driver)(nil)
+
+// PrepareStop implements fence.Stopper. A clean stop kills sessions in no particular order, so a synchronous primary closes first, or is
+// halted (rule 10 of stores).
+func (d *Driver) PrepareStop(ctx context.Context) syscall.Signal {
+	if n, err := d.notes(); d.startedClosed.Load() || err == nil && (n.Primary == nil || !n.Primary.Synchronous) {
+		return shutdown
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	s, err := d.local(ctx, stepSchema)
+	if err != nil {
+		return halt
+	}
+	defer s.close()
+	if r := (&run{Driver: d, db: s}); r.checkServer(ctx) != nil || r.setReadOnly(ctx, true) != nil {
+		return halt
+	}
+	return shutdown
 }
 
 // setReadOnly sets read_only in a second session. That statement holds new writes back, and waits for running ones. Meanwhile, the first

@@ -83,6 +83,23 @@ func TestAFenceAcknowledgesNoCommitThatWaitsForAReplica(t *testing.T) {
 	}
 }
 
+func TestACleanStopAcknowledgesNoCommitThatWaitsForAReplica(t *testing.T) {
+	g := start(t, 2, 1)
+	stopper := g.Node("a").Database.(fence.Stopper)
+	if got := stopper.PrepareStop(t.Context()); got != syscall.SIGTERM {
+		t.Errorf("a healthy primary gets the signal %q, want a clean stop", got)
+	}
+	g.Expect("a", false)
+	g.Give(open("a", 0))
+	g.Fence(10, "b")
+	wait := g.hang("a", 5)
+	g.Must(g.Node("a").Server.Stop(t.Context(), stopper.PrepareStop(t.Context())))
+	wait()
+	if acknowledged := len(g.Oracle.Acknowledged()); acknowledged != 0 {
+		t.Errorf("%d writes were acknowledged without a replica", acknowledged)
+	}
+}
+
 func TestPlantedRule10(t *testing.T) {
 	suite.Planted(t)
 	g := start(t, 2, 1, "killLeaderSoon", "keepSemiSync")
