@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/retry"
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
@@ -190,16 +190,17 @@ func (o *maintenanceOptions) end(ctx context.Context, out io.Writer, c *client.C
 	return nil
 }
 
-func editStoreSpec(ctx context.Context, c *client.Client, name string, edit func(*v1alpha1.StoreSpec)) (store *v1alpha1.Store, err error) {
-	err = retry.RetryOnConflict(retry.DefaultRetry, func() (err error) {
-		if store, err = c.Stores().Get(ctx, name, metav1.GetOptions{}); err != nil {
-			return err
+func editStoreSpec(ctx context.Context, c *client.Client, name string, edit func(*v1alpha1.StoreSpec)) (*v1alpha1.Store, error) {
+	for attempt := 1; ; attempt++ {
+		store, err := c.Stores().Get(ctx, name, metav1.GetOptions{})
+		if err == nil {
+			edit(&store.Spec)
+			store, err = c.Stores().Update(ctx, store, metav1.UpdateOptions{})
 		}
-		edit(&store.Spec)
-		store, err = c.Stores().Update(ctx, store, metav1.UpdateOptions{})
-		return err
-	})
-	return store, cli.AsUsage(err)
+		if !apierrors.IsConflict(err) || attempt == updateAttempts {
+			return store, cli.AsUsage(err)
+		}
+	}
 }
 
 // await returns when all the members are done. It writes for which ones it waits.
