@@ -141,7 +141,7 @@ func (d *Driver) findSkipped(ctx context.Context, v view, o origin) origin {
 			o.Errant = "has failed to apply a transaction, and its binlog doesn't show that it has applied it since"
 		}
 	}
-	if v.link.failure("SQL") != nil {
+	if v.link.failure("SQL") != nil && !v.executed.covers(v.retrieved) {
 		o.Stuck = &v.executed
 	}
 	return o

@@ -158,3 +158,18 @@ func TestChecks(t *testing.T) {
 	g.fails(g.Try(t.Context(), "b", order, nil), "server_uuid")
 	g.shows("a", order, fence.CheckReplication, fence.Red, "server_uuid")
 }
+
+func TestHalfReceivedTransactionNeedsNoRestart(t *testing.T) {
+	g := start(t, 2, 0)
+	g.sql("b", "STOP REPLICA; SET GLOBAL replica_max_allowed_packet = 65536, GLOBAL max_allowed_packet = 65536; START REPLICA")
+	g.sql("a", "CREATE TABLE app.big (b LONGBLOB); BEGIN; INSERT INTO app.ids VALUES (-1); INSERT INTO app.big VALUES (REPEAT('x', 4000000)); COMMIT")
+	g.shows("b", open("a", 0), fence.CheckRole, fence.Red, "packet")
+	g.await("b", "SET transaction_isolation = 'READ-UNCOMMITTED'; SELECT COUNT(*) FROM app.ids WHERE id = -1")
+	g.sql("b", "SET GLOBAL replica_max_allowed_packet = DEFAULT, GLOBAL max_allowed_packet = DEFAULT")
+	before := g.Node("b").Server.PID()
+	if g.Move(10, "b"); g.Node("b").Server.PID() != before {
+		t.Error("the move has restarted the target")
+	}
+	g.AwaitCopies("a")
+	g.allGreen(open("b", 10))
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
@@ -18,7 +19,7 @@ const (
 	stallLimit = time.Second
 )
 
-// stop runs a form of STOP REPLICA. The applier may wait a minute for the rest of a transaction that will never arrive.
+// stop runs a form of STOP REPLICA.
 func (r *run) stop(ctx context.Context, threads string) error {
 	var refusal error
 	err := r.orHalt(ctx, func(ctx context.Context) error {
@@ -29,6 +30,27 @@ func (r *run) stop(ctx context.Context, threads string) error {
 		return refusal
 	}
 	return err
+}
+
+// stopDrained stops the applier after drain. If the relay log ends inside a transaction, STOP REPLICA waits a minute for the rest. KILL rolls
+// that transaction back at once, but logs an error, so it is used only if the applier is not known to be at the end.
+func (r *run) stopDrained(ctx context.Context) error {
+	err := r.orHalt(ctx, func(ctx context.Context) error {
+		return until(ctx, func() (bool, error) {
+			l, _, err := links(ctx, r.db)
+			if err != nil || !l.applies() || l["Relay_Source_Log_File"] == l["Source_Log_File"] && l["Exec_Source_Log_Pos"] == l["Read_Source_Log_Pos"] {
+				return true, err
+			}
+			_, err = r.kill(ctx, func(p row) bool {
+				return p["User"] == "system user" && strings.Contains(p["State"], "has read all relay log")
+			})
+			return false, err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return r.stop(ctx, "")
 }
 
 // drain disconnects the member from its source, and applies the relay log, whose transactions semi-sync has acknowledged.
@@ -109,7 +131,7 @@ var errStopped = errors.New("a thread of replication was stopped")
 func (r *run) replicateFrom(ctx context.Context, source peer) error {
 	host, port, err1 := net.SplitHostPort(source.Address)
 	password, err2 := r.password()
-	if err := errors.Join(err1, err2, r.stop(ctx, "")); err != nil {
+	if err := errors.Join(err1, err2, r.stopDrained(ctx)); err != nil {
 		return err
 	}
 	own, o, err := r.vet(ctx, &source.view)

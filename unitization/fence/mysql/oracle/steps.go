@@ -138,7 +138,7 @@ func (r *run) promote(ctx context.Context) error {
 		return err
 	}
 	r.Doing("detach", "")
-	if err := errors.Join(r.note(func(n *notes) { n.Origin = o.settled(own) }), r.stop(ctx, "")); err != nil {
+	if err := errors.Join(r.note(func(n *notes) { n.Origin = o.settled(own) }), r.stopDrained(ctx)); err != nil {
 		return err
 	}
 	return r.db.Exec(ctx, "RESET REPLICA ALL FOR CHANNEL ''")
