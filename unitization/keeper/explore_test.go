@@ -73,6 +73,9 @@ func (w *machine) carry(o fence.Order, wait time.Duration) (fence.State, error) 
 	if errors.Is(err, link.ErrRefused) || o.At(w.self) == fence.CatchUp { // a fenced member that has the position needs no CatchUp
 		return state, err
 	}
+	if errors.Is(err, fence.ErrLowerToken) && o.Token == otherPromote2.Token { // the status may be about the other order with this token
+		return state, err
+	}
 	if status, err := w.keeper.member.Status(context.Background()); err == nil {
 		w.checkReport(o, status, false)
 	}
@@ -113,7 +116,9 @@ func (w *machine) promoteByHand(protects func(followed, o fence.Order) bool) (di
 		if did = w.exit != nil && !w.open; !did {
 			return
 		}
-		if done := w.completed; w.source != "" && done != nil && *done == *w.newest {
+		// A keeper that died before it stored the end of Follow can't tell later writes from those that the order has given up.
+		stored, _ := decodeMark(w.payload)
+		if done := w.completed; (stored.Done || !w.keeper.dead) && w.source != "" && done != nil && *done == *w.newest {
 			w.protects = func(o fence.Order) bool { return protects(*done, o) }
 		}
 		w.open, w.own, w.source = true, w.own+1, ""
@@ -141,7 +146,10 @@ var faults = []event{
 	{"the fuse is killed", (*machine).boot},
 	{"the keeper is replaced", func(w *machine) { w.replace(0) }},
 	{"no keeper runs for 6s", func(w *machine) { w.replace(6 * time.Second) }},
-	{"the server crashes", func(w *machine) { w.with(func() { w.endServer(fuse.Exit{Err: errors.New("killed")}) }) }},
+	{"the server crashes", func(w *machine) {
+		synctest.Wait() // the answer of a step that ends in this instant is still true
+		w.with(func() { w.endServer(fuse.Exit{Err: errors.New("killed")}) })
+	}},
 	{"the database restarts its processes", func(w *machine) { w.with(func() { w.open, w.byOrder = false, false }) }},
 	{"the servers decide a Fence that doesn't arrive", func(w *machine) { w.with(func() { w.intent = fence3 }) }},
 	{"no permit arrives for 6s", func(w *machine) {
@@ -229,6 +237,7 @@ func (s story) play(t *testing.T, broken breakage) (violation string) {
 		w.with(func() { w.crashAt, w.maintained = 0, false })
 		if s.alone {
 			w.replace(0)
+			w.checkClosedSoon() // stray writes that the keeper finds during s4 would wait for an operator
 		} else {
 			w.boot()
 		}

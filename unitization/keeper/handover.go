@@ -29,6 +29,8 @@ type handover struct {
 	WasPrimary bool           `json:"wasPrimary,omitempty"`
 	// The other fields are those of the core.
 	Unfenced  markedOrder `json:"unfenced,omitzero"`
+	Stray     bool        `json:"stray,omitempty"`
+	StrayIn   string      `json:"strayIn,omitempty"`
 	Disaster  string      `json:"disaster,omitempty"`
 	Requested bool        `json:"requested,omitempty"`
 }
@@ -49,6 +51,7 @@ func (m *member) handOver() {
 	h := handover{
 		Task: m.core.task, Open: m.role.Open, Answers: m.answered && m.silence == 0,
 		Halt: m.launch.Halt, Shutdown: m.launch.Shutdown, WasPrimary: m.launch.WasPrimary,
+		Stray: m.core.mark.Stray, StrayIn: m.core.mark.StrayIn,
 		Unfenced: m.core.unfenced, Disaster: m.core.maintenance.disaster, Requested: m.core.maintenance.requested,
 	}
 	if m.remember == nil || h == m.handed {
@@ -77,6 +80,10 @@ func (m *member) resume(left fuse.State) error {
 		m.launch = fence.Launch{Halt: h.Halt, Shutdown: h.Shutdown, WasPrimary: h.WasPrimary}
 		if runs { // the previous keeper may have died before it stored the claim
 			m.core.adopt(h.WasPrimary)
+		}
+		if mark := &m.core.mark; h.Stray && (!mark.Stray || mark.StrayIn != h.StrayIn) { // it halts the server before it stores this
+			mark.setStray(h.StrayIn)
+			mark.Closed = false
 		}
 		if h.Task == nil {
 			return

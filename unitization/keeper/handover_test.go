@@ -145,6 +145,17 @@ func TestAnOldPrimaryThatMayNotOpenAgainIsClosed(t *testing.T) {
 	})
 }
 
+func TestANewKeeperKeepsStrayWritesThatWereSeenButNotStored(t *testing.T) {
+	onMachine(t, "b", nil, func(s scene) {
+		s.obeys(standing, catchUp1)
+		s.promoteByHand(func(followed, o fence.Order) bool { return o.UID == followed.UID })
+		_, _, _ = s.keeper.member.look(context.Background())
+		s.replace(0)
+		s.fails(unfence1, "writes")
+		s.wantOwnWrites(1)
+	})
+}
+
 func TestAReloadWaitsForAShortStepOnly(t *testing.T) {
 	for took, want := range map[time.Duration]error{restLimit / 2: nil, 2 * restLimit: fence.ErrUnderWay} {
 		onMachine(t, "b", func(w *machine) {
@@ -164,12 +175,13 @@ func TestAReloadWaitsForAShortStepOnly(t *testing.T) {
 
 // storedHandover is what the first release with a handover writes, with a field of a later one.
 const storedHandover = `{"task":{"order":{"store":"orders"},"self":"a","driver":"postgres","holdsPermit":true},"open":true,"answers":true,
-	"halt":3,"shutdown":2,"wasPrimary":true,"unfenced":{"token":"6"},"disaster":"s1","requested":true,"later":1}`
+	"halt":3,"shutdown":2,"wasPrimary":true,"unfenced":{"token":"6"},"stray":true,"strayIn":"s2","disaster":"s1","requested":true,"later":1}`
 
 func TestTheHandoverOfOtherReleasesIsRead(t *testing.T) {
 	want := handover{
 		Task: &fence.Task{Order: fence.Order{Store: "orders"}, Self: "a", Driver: "postgres", HoldsPermit: true}, Open: true, Answers: true,
 		Halt: syscall.SIGQUIT, Shutdown: syscall.SIGINT, WasPrimary: true, Unfenced: markedOrder{Token: 6}, Disaster: "s1", Requested: true,
+		Stray: true, StrayIn: "s2",
 	}
 	if got, err := decodeHandover(fuse.Note{Data: []byte(storedHandover)}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v (%v), want %+v", got, err, want)

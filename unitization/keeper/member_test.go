@@ -457,3 +457,14 @@ func TestAnEmptyFolderJoinsAsAStandbyButIsNeverOpened(t *testing.T) {
 		s.wantOpen(true)
 	})
 }
+
+func TestAPromoteWhoseServerEndsWhileTheClaimIsStoredIsNotReported(t *testing.T) {
+	onMachine(t, "b", nil, func(s scene) {
+		s.obeys(standing, fence2, catchUp2)
+		time.Sleep(time.Second)
+		time.AfterFunc(4*tick+tick/2, func() { s.with(func() { s.endServer(fuse.Exit{Err: errors.New("killed")}) }) })
+		s.fails(promote2, "killed")
+		time.Sleep(time.Second)
+		s.obeys(promote2, open2)
+	})
+}

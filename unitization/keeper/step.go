@@ -127,7 +127,7 @@ func (m *member) step(ctx context.Context, j *job, lock tokenLock) (open bool, a
 	}
 	if p.refusal == nil && task.Action() == fence.Promote { // the servers order Open as soon as they know of the claim
 		doing(partToken, "")
-		return open, at, m.keep(lock)
+		return open, at, errors.Join(m.keep(lock), context.Cause(ctx)) // the server may have ended meanwhile
 	}
 	return open, at, p.refusal
 }
