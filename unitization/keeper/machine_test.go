@@ -257,6 +257,11 @@ func (l *life) point() error {
 	}
 	if l.die(); !l.alone {
 		l.endFuse()
+		// Stray writes that are not on disk yet now count as made while no keeper ran: only the same order must keep them.
+		if stored, _ := decodeMark(l.payload); l.protects != nil && stored.Done && !stored.Stray {
+			protects := l.protects
+			l.protects = func(o fence.Order) bool { return protects(o) && marked(o) == stored.Order }
+		}
 	}
 	return errDead
 }
