@@ -50,9 +50,8 @@ demo: build ## run a drill: five centers under traffic, a region that dies, and 
 drill-sale: build ## run the drill of a sale: a TrafficShift through a bad release, an overload and the death of a region
 	@$(PENTAD) drill --story sale $(DRILLFLAGS)
 
-drill-stores: build ## run the drills with real databases, PostgreSQL and then MariaDB (SHORT=1: three minutes together)
-	@bash -c '. tools/need.sh; need postgresql sh -c "ls /usr/lib/postgresql/*/bin/postgres"; need mariadb-server mariadb-install-db'
-	@for story in postgres mariadb; do $(PENTAD) drill --story $$story --data $(DATA)/$$story $(if $(SHORT),--short) $(DRILLFLAGS) || exit; done
+drill-stores: build ## run the drills with real databases: PostgreSQL 15 and 18, MariaDB and MySQL (SHORT=1: their short forms)
+	@tools/drill-stores.sh $(PENTAD) $(DATA) $(if $(SHORT),--short) $(DRILLFLAGS)
 
 dev: build ## run a whole estate on this machine, until Ctrl-C
 	@$(PENTAD) dev --data $(DATA)
@@ -131,7 +130,7 @@ e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages whi
 e2e-registries: check-go ## test the adapters with real servers of Redis, ZooKeeper and etcd (ALL=1: also Consul, Nacos and Eureka; RUN=name: only those tests)
 	@ALL="$(ALL)" RUN="$(RUN)" tools/e2e-registries.sh
 
-e2e-stores: check-go ## test the drivers of stores with real servers of PostgreSQL, MariaDB and etcd (ALL=1: also Patroni; RUN=name: only those tests)
+e2e-stores: check-go ## test the drivers of stores with real servers of PostgreSQL 15 and 18, MariaDB, MySQL and etcd (ALL=1: also Patroni; RUN=name: only those tests)
 	@ALL="$(ALL)" RUN="$(RUN)" tools/e2e-stores.sh
 
 e2e-mosn: build ## build MOSN from its module, and test HTTP, gRPC, TCP, Dubbo and SOFARPC through it; soak includes it

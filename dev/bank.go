@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -30,6 +31,10 @@ func bankEstate() *Estate {
 type BankConfig struct {
 	// Driver is v1alpha1.DriverPostgres or v1alpha1.DriverMySQL.
 	Driver string
+	// MySQL chooses Oracle's MySQL instead of MariaDB, for v1alpha1.DriverMySQL.
+	MySQL bool
+	// Archive gives the PostgreSQL members of each store a shared WAL archive.
+	Archive bool
 	// Keep keeps the databases after Close.
 	Keep bool
 	// Asynchronous plants a fault: the store that should be synchronous is asynchronous too.
@@ -43,7 +48,7 @@ type BankConfig struct {
 
 // Validate returns an error that says what to install, if the database's programs are missing.
 func (c *BankConfig) Validate() error {
-	_, err := findDatabase(c.Driver)
+	_, err := c.findDatabase()
 	return err
 }
 
@@ -54,9 +59,13 @@ type BankStore struct {
 	Synchronous bool
 	// Members has the first primary first.
 	Members []BankMember
+	// Archive is the directory of the WAL archive. It requires BankConfig.Archive.
+	Archive string
+	// backup is the directory of a base backup for that archive, and server the program that can restore it.
+	backup, server string
 	// dsn returns what the application's account needs to connect to an address.
 	dsn func(address string) string
-	// password is that account's password in PostgreSQL. forwarder is the address of the sidecar's forwarder for MariaDB.
+	// password is that account's password in PostgreSQL. forwarder is the address of the sidecar's forwarder for MariaDB and MySQL.
 	password, forwarder string
 }
 
@@ -67,6 +76,10 @@ type BankMember struct {
 	Keeper string
 	// DSN connects the application's account directly to the server, and no cut stalls that connection. Port is the server's own port.
 	DSN, Port string
+	// AdminDSN connects the administrator to the application's database, also at a member that refuses applications.
+	AdminDSN string
+	// DataDir is the server's data directory, and KeeperDir the keeper's.
+	DataDir, KeeperDir string
 	// address is the server's own address. The Store has the address link instead, so that cuts stall replication.
 	address, link, keeperAddress string
 }
@@ -81,7 +94,9 @@ type bank struct {
 	*BankConfig
 	stores []BankStore
 	// folder contains the databases and the files of their keepers.
-	folder   string
+	folder string
+	// user runs the databases and their keepers. It is nil unless this process runs as root.
+	user     *syscall.Credential
 	declared bool
 }
 
@@ -99,7 +114,7 @@ func (b *bank) members() (all []BankMember) {
 func (s *Site) Bank() []BankStore { return s.bank.stores }
 
 // ApplicationDSN returns what an application needs to find the primary of a store. For PostgreSQL, that is the output of `pentad store dsn`
-// with the application's account. For MariaDB, it leads to the forwarder of a sidecar in the last center.
+// with the application's account. Otherwise it leads to the forwarder of a sidecar in the last center.
 func (s *Site) ApplicationDSN(ctx context.Context, store BankStore) (string, error) {
 	if store.forwarder != "" {
 		return store.dsn(store.forwarder), nil

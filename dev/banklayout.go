@@ -38,7 +38,7 @@ func (s *Site) layBank() error {
 	if s.cfg.Estate != BankEstate {
 		return process.Usagef("estate: %q: real databases need the built-in estate %s", s.cfg.Estate, BankEstate)
 	}
-	kind, err := findDatabase(s.cfg.Bank.Driver)
+	kind, err := s.cfg.Bank.findDatabase()
 	if err != nil {
 		return err
 	}
@@ -55,6 +55,7 @@ func (s *Site) layBank() error {
 		if keepers.user, err = credential(kind.user); err != nil {
 			return err
 		}
+		s.bank.user = keepers.user
 		if err := errors.Join(os.Chmod(s.bank.folder, 0o755), copyProgram(s.cfg.Binary, keepers.Binary)); err != nil {
 			return err
 		}
@@ -72,7 +73,7 @@ func (s *Site) layBank() error {
 		store := &s.bank.stores[i]
 		creating.Go(func() (err error) {
 			if err = s.placeMembers(store); err == nil {
-				servers[i], err = kind.create(ctx, s.bank.folder, store, store.Synchronous && !s.bank.Asynchronous)
+				servers[i], err = kind.create(ctx, s.bank, store)
 			}
 			return err
 		})
@@ -83,7 +84,7 @@ func (s *Site) layBank() error {
 	for i, store := range s.bank.stores {
 		for j := range store.Members {
 			m := &store.Members[j]
-			m.DSN = store.dsn(m.address)
+			m.DSN, m.KeeperDir = store.dsn(m.address), filepath.Join(servers[i][j].folder, "keeper")
 			if err := s.layKeeper(keepers, store.Name, *m, servers[i][j]); err != nil {
 				return err
 			}
@@ -124,7 +125,7 @@ func (s *Site) layKeeper(spec Spec, store string, m BankMember, server databaseS
 	}
 	file := func(name string) string { return filepath.Join(server.folder, name) }
 	config := &keeper.Config{
-		Store: store, Center: m.Center, DataDir: file("keeper"), Listen: keeper.Listen{GRPC: at[grpcListener], Admin: at[adminListener]},
+		Store: store, Center: m.Center, DataDir: m.KeeperDir, Listen: keeper.Listen{GRPC: at[grpcListener], Admin: at[adminListener]},
 		Certificates: identity.Files{Cert: file("tls.crt"), Key: file("tls.key"), CA: file("ca.crt")},
 		Agent:        keeper.Agent{Cluster: m.Cluster(), Permits: []string{s.centers[m.Center].agent}}, Relays: s.Relays(m.Center),
 		Drivers: server.drivers,

@@ -3,9 +3,11 @@ package dev
 import (
 	"context"
 	"fmt"
+	"os/user"
 	"path/filepath"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process/outbound"
 	mysqllocal "pentad.dev/pentad/unitization/fence/mysql/local"
 	postgreslocal "pentad.dev/pentad/unitization/fence/postgres/local"
 	"pentad.dev/pentad/unitization/keeper"
@@ -15,8 +17,8 @@ import (
 type database struct {
 	// user runs the servers and their keepers if this process runs as root.
 	user string
-	// create makes the data folders of a store below a folder, and sets store.dsn. It returns one server for each member.
-	create func(ctx context.Context, folder string, store *BankStore, synchronous bool) ([]databaseServer, error)
+	// create makes the data directories of a store, and records in it how to reach them. It returns one server for each member.
+	create func(ctx context.Context, b *bank, store *BankStore) ([]databaseServer, error)
 }
 
 // databaseServer is what a keeper needs for one member.
@@ -27,22 +29,26 @@ type databaseServer struct {
 	command []string
 }
 
-// findDatabase returns the database for a driver. If its programs are missing, the error says what to install.
-func findDatabase(driver string) (database, error) {
-	switch driver {
+// findDatabase returns the database of the configuration. If its programs are missing, the error says what to install.
+func (c *BankConfig) findDatabase() (database, error) {
+	switch c.Driver {
 	case v1alpha1.DriverPostgres:
 		_, err := postgreslocal.Find()
 		return database{user: "postgres", create: createPostgres}, err
 	case v1alpha1.DriverMySQL:
-		_, err := mysqllocal.Find()
-		return database{user: "mysql", create: createMariaDB}, err
+		find := mysqllocal.Find
+		if c.MySQL {
+			find = mysqllocal.FindMySQL
+		}
+		_, err := find()
+		return database{user: "mysql", create: createMySQL}, err
 	}
-	return database{}, fmt.Errorf("driver: %q must be %s or %s", driver, v1alpha1.DriverPostgres, v1alpha1.DriverMySQL)
+	return database{}, fmt.Errorf("driver: %q must be %s or %s", c.Driver, v1alpha1.DriverPostgres, v1alpha1.DriverMySQL)
 }
 
-func createPostgres(ctx context.Context, folder string, store *BankStore, synchronous bool) (servers []databaseServer, err error) {
-	options := postgreslocal.Options{Dir: filepath.Join(folder, store.Name)}
-	if synchronous {
+func createPostgres(ctx context.Context, b *bank, store *BankStore) (servers []databaseServer, err error) {
+	options := postgreslocal.Options{Dir: filepath.Join(b.folder, store.Name), Archive: b.Archive}
+	if store.Synchronous && !b.Asynchronous {
 		options.Acknowledgements = len(store.Members) / 2
 	}
 	for _, m := range store.Members {
@@ -54,16 +60,24 @@ func createPostgres(ctx context.Context, folder string, store *BankStore, synchr
 		return nil, err
 	}
 	store.dsn, store.password = func(address string) string { return group.DSN(address) }, group.AppPassword
-	for _, m := range group.Members {
+	if b.Archive {
+		first := group.Members[0]
+		store.Archive, store.backup, store.server = group.Archive, filepath.Join(options.Dir, "base.backup"), first.Command[0]
+		if err := takeBaseBackup(first.Config.DataDir, store.backup); err != nil {
+			return nil, err
+		}
+	}
+	for i, m := range group.Members {
+		store.Members[i].AdminDSN, store.Members[i].DataDir = group.AdminDSN(m.Address)+"&dbname="+postgreslocal.AppDatabase, m.Config.DataDir
 		m.Config.TLS.Mode = "disable" // the servers have no certificates, and each attempt with TLS would cost them a process
 		servers = append(servers, databaseServer{folder: m.Dir, drivers: keeper.Drivers{Postgres: &m.Config}, command: m.Command})
 	}
 	return servers, nil
 }
 
-// createMariaDB makes every store asynchronous. The driver turns semi-synchronous replication on.
-func createMariaDB(ctx context.Context, folder string, store *BankStore, _ bool) (servers []databaseServer, err error) {
-	options := mysqllocal.Options{Folder: filepath.Join(folder, store.Name), Listen: map[string]string{}, Advertise: map[string]string{}}
+// createMySQL makes every store asynchronous. The driver turns semi-synchronous replication on.
+func createMySQL(ctx context.Context, b *bank, store *BankStore) (servers []databaseServer, err error) {
+	options := mysqllocal.Options{MySQL: b.MySQL, Folder: filepath.Join(b.folder, store.Name), Listen: map[string]string{}, Advertise: map[string]string{}}
 	for _, m := range store.Members {
 		options.Members = append(options.Members, m.Center)
 		options.Listen[m.Center], options.Advertise[m.Center] = m.address, m.link
@@ -73,9 +87,28 @@ func createMariaDB(ctx context.Context, folder string, store *BankStore, _ bool)
 		return nil, err
 	}
 	store.dsn = group.DSN
-	for _, m := range group.Members {
+	admin, err := administrator(b.MySQL, group)
+	if err != nil {
+		return nil, err
+	}
+	for i, m := range group.Members {
+		store.Members[i].AdminDSN = fmt.Sprintf("%s@unix(%s)/%s", admin, m.Config.Socket, mysqllocal.Application)
+		store.Members[i].DataDir = m.Config.DataDir
 		command := append(m.Command, "--skip-log-error") // the server then writes into its keeper's log, which the drill keeps
 		servers = append(servers, databaseServer{folder: m.Folder, drivers: keeper.Drivers{MySQL: &m.Config}, command: command})
 	}
 	return servers, nil
+}
+
+// administrator returns the account that administers a group through its Unix sockets, as the start of a DSN.
+func administrator(mySQL bool, group *mysqllocal.Group) (string, error) {
+	if mySQL {
+		password, err := outbound.ReadText(group.Members[0].Config.PasswordFile)
+		return "root:" + password, err
+	}
+	current, err := user.Current() // MariaDB asks the kernel for the socket's user
+	if err != nil {
+		return "", err
+	}
+	return current.Username, nil
 }

@@ -5,25 +5,25 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/need.sh
+. tools/databases.sh
 
-# Debian keeps the server's programs out of the PATH.
-newest_postgres() { "$(printf '%s\n' /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)" "$@"; }
-need postgresql newest_postgres
-need mariadb-server /usr/sbin/mariadbd
 need mariadb-backup mariadb-backup
 need etcd-server etcd
-drivers=(postgres mysql quorum)
+drivers=(postgres mysql mysql/oracle quorum)
 if [ -n "${ALL:-}" ]; then
 	need python3-etcd /usr/bin/python3 -c 'import etcd'
 	need patroni patroni
 	drivers+=(patroni)
 fi
 [ "${1:-}" != deps ] || exit 0
+need pgbouncer /usr/sbin/pgbouncer
+newer_databases
 
 flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 20m)")
 [ -z "${RUN:-}" ] || flags+=(-run "$RUN")
 # The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.
 go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
+[ -z "$PENTAD_POSTGRES_18_BIN" ] || PATH=$PENTAD_POSTGRES_18_BIN:$PATH go test -tags e2e,planted "${flags[@]}" ./unitization/fence/postgres
 # The keeper's other tests need no servers, and are part of make test.
 go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitization/keeper
 # These stores run under real servers, agents and keepers.

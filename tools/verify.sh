@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries stores clusters benchmarks)
+suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries stores store-drills clusters benchmarks)
 
 static() {
 	step "generated files" make check-generated
@@ -51,10 +51,9 @@ dataplanes() { step "real data planes" make e2e-dataplanes; }
 
 registries() { step "real registries" make e2e-registries; }
 
-stores() {
-	step "real databases" make e2e-stores
-	step "the drills of PostgreSQL and MariaDB, the short form" make drill-stores SHORT=1
-}
+stores() { step "real databases" make e2e-stores; }
+
+store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1; }
 
 clusters() { step "real Kubernetes clusters" make e2e-clusters; }
 

@@ -33,6 +33,7 @@ type bank struct {
 	primary   string
 	moves     []oracle.StoreMove
 	copies    []oracle.Copy
+	restored  []oracle.Copy
 	transfers transfers
 
 	// stopClients ends the clients, and clients waits for them.
@@ -42,19 +43,23 @@ type bank struct {
 
 // bank returns the estate's configuration for a story with real databases, or nil. The error says which programs are missing.
 func (c Config) bank() (*dev.BankConfig, error) {
-	driver, known := map[string]string{StoryPostgres: v1alpha1.DriverPostgres, StoryMariaDB: v1alpha1.DriverMySQL}[c.Story]
+	driver, known := map[string]string{StoryPostgres: v1alpha1.DriverPostgres, StoryMariaDB: v1alpha1.DriverMySQL, StoryMySQL: v1alpha1.DriverMySQL}[c.Story]
 	if !known {
 		return nil, nil
 	}
 	bank := &dev.BankConfig{Driver: driver, Asynchronous: c.Plant == PlantAsynchronous, NoPermits: c.Plant == PlantAlive, Keep: c.Keep}
+	bank.MySQL, bank.Archive = c.Story == StoryMySQL, c.Story == StoryPostgres && c.Plant == ""
 	return bank, bank.Validate()
 }
 
 // newBank requires the drill's site.
 func newBank(d *Drill) *bank {
 	b := &bank{Drill: d, stores: d.site.Bank(), dialect: postgresDialect(), primary: d.fullPlaces()[0].Center, stopClients: func() {}}
-	if d.cfg.Story == StoryMariaDB {
+	switch d.cfg.Story {
+	case StoryMariaDB:
 		b.dialect = mariadbDialect()
+	case StoryMySQL:
+		b.dialect = mysqlDialect()
 	}
 	return b
 }
@@ -74,11 +79,19 @@ func (b *bank) story() []step {
 	if b.cfg.Plant == "" { // a planted fault has shown by now, and these steps need permits
 		steps = append(steps, []step{
 			{"leader", "SIGKILL of the Raft leader in the middle of planned switchovers", b.killLeaders},
-			{"agent", "SIGKILL of the primaries' agent, until their permits have ended", b.killAgent},
-			{"keeper", "SIGSTOP of the primaries' keepers; a Disaster switchover; then they continue", b.stopKeepers},
+			{"agent", "SIGKILL of the primaries' agent, which they outlive; then of their relay, until their permits have ended", b.killAgent},
+			{"reload", "SIGKILL of the primaries' keepers, and then a reload; the databases go on", b.replaceKeepers},
+			{"keeper", "SIGSTOP of the primaries' keepers and fuses; a Disaster switchover; then they continue", b.stopKeepers},
+			{"replicas", "an administrator writes at replicas; they become primaries only after that is undone", b.writeAtReplicas},
 		}...)
 	}
-	return untilFailure(append(steps, step{"compare", "transfers end, and the data of all members is read", b.compare}))
+	compare := step{"compare", "transfers end, and the data of all members is read", b.compare}
+	if !b.bankConfig.Archive {
+		return untilFailure(append(steps, compare))
+	}
+	return untilFailure(append(steps,
+		step{"archiver", "planned: the primaries move while their WAL archivers are behind", b.slowArchiver}, compare,
+		step{"restore", "each store is restored from its first base backup and its WAL archive", b.restoreArchives}))
 }
 
 // await waits until check returns nil. Otherwise the error contains its last result.
@@ -155,6 +168,14 @@ func (b *bank) awaitWhole(ctx context.Context) error {
 	return pause(ctx, 2*quietFor)
 }
 
+// restartAll starts the processes that a step has ended, and waits until the stores are whole.
+func (b *bank) restartAll(ctx context.Context) error {
+	if err := b.restore(ctx); err != nil {
+		return err
+	}
+	return b.awaitWhole(ctx)
+}
+
 // precheck returns an error for each red check, for each member in a wrong state, and while the last pause is not measured.
 func (b *bank) precheck(ctx context.Context) error {
 	var errs []error
@@ -197,7 +218,7 @@ func (b *bank) compare(ctx context.Context) error {
 		for _, s := range b.stores {
 			first := len(b.copies)
 			for _, m := range s.Members {
-				c, err := b.readCopy(ctx, s.Name, m)
+				c, err := b.readCopy(ctx, s.Name, m.Center, m.DSN)
 				if failed = errors.Join(failed, err); err == nil {
 					b.copies = append(b.copies, c)
 					equal = equal && c.Equal(b.copies[first])
@@ -219,10 +240,11 @@ func (b *bank) endClients() {
 
 // history returns the records of the story. The clients must have ended.
 func (b *bank) history() *oracle.BankHistory {
-	h := &oracle.BankHistory{Transfers: b.transfers.all, Moves: b.moves, Copies: b.copies}
+	h := &oracle.BankHistory{Transfers: b.transfers.all, Moves: b.moves, Copies: b.copies, Restored: b.restored}
 	for _, s := range b.stores {
 		store := oracle.BankStore{
 			Name: s.Name, Primary: s.Members[0].Center, Synchronous: s.Synchronous, RollsBack: s.Synchronous && b.cfg.Story == StoryMariaDB,
+			Archived: s.Archive != "",
 		}
 		for _, m := range s.Members {
 			store.Members = append(store.Members, m.Center)

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
+
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
@@ -97,7 +99,7 @@ func (b *bank) startClients(ctx context.Context) error {
 			clients = append(clients, teller{name: fmt.Sprint("application ", n+1), dsn: dsn})
 		}
 		for _, m := range s.Members {
-			clients = append(clients, teller{name: "the client in " + m.Center, dsn: m.DSN, stubborn: true})
+			clients = append(clients, teller{name: "the client in " + m.Center, dsn: m.DSN, stubborn: true, center: m.Center})
 		}
 		for _, c := range clients {
 			c.store, c.dialect, c.transfers, c.recorder = s, b.dialect, &b.transfers, b.recorder
@@ -118,6 +120,8 @@ func (b *bank) startClients(ctx context.Context) error {
 type teller struct {
 	name, dsn string
 	stubborn  bool
+	// center is the member of a stubborn client.
+	center    string
 	store     dev.BankStore
 	dialect   dialect
 	db        *sql.DB
@@ -143,6 +147,10 @@ func (c teller) session(ctx context.Context) error {
 	connecting, cancel := context.WithTimeout(ctx, connectIn)
 	defer cancel()
 	conn, err := c.db.Conn(connecting)
+	if c.stubborn && errors.As(err, new(*mysql.MySQLError)) { // a member that serves no reads may refuse the login
+		now := record.Now()
+		c.record(oracle.Transfer{Booking: c.booking(), Store: c.store.Name, Client: c.name, Stubborn: true, Member: c.center, Start: now, End: now})
+	}
 	if err != nil {
 		return err
 	}
@@ -165,8 +173,11 @@ func (c teller) session(ctx context.Context) error {
 	return err
 }
 
-// member asks the server for its port, because a client doesn't know where a forwarder or a list of hosts has led it.
+// member asks the server for its port, because an application doesn't know where a forwarder or a list of hosts has led it.
 func (c teller) member(ctx context.Context, conn *sql.Conn) (string, error) {
+	if c.stubborn {
+		return c.center, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, transferIn)
 	defer cancel()
 	var port string

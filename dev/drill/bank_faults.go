@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
-	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
 	"pentad.dev/pentad/process/cut"
@@ -56,8 +54,10 @@ func (b *bank) disaster(ctx context.Context, name string) error {
 	if err := b.move(ctx, name, b.leaving(v1alpha1.SwitchoverDisaster)); err != nil {
 		return err
 	}
-	_, err := b.awaitWrites(ctx)
-	return err
+	if _, err := b.awaitWrites(ctx); err != nil {
+		return err
+	}
+	return b.awaitArchived(ctx) // the old primaries will find their successors' timeline in the archive
 }
 
 // restartRegion starts the region behind the cut, so that its server and its agent still take the old primaries for the current ones.
@@ -103,7 +103,7 @@ func (b *bank) healRegion(ctx context.Context) error {
 			if len(b.transfers.since(m.Store, m.From, from)) < refusals {
 				return errors.New("its clients can't reach it")
 			}
-			c, err := b.readCopy(ctx, m.Store, store.Member(m.From))
+			c, err := b.readCopy(ctx, m.Store, m.From, store.Member(m.From).AdminDSN)
 			for _, booking := range c.Bookings {
 				m.Left = append(m.Left, booking.ID)
 			}
@@ -111,6 +111,8 @@ func (b *bank) healRegion(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
+		_, refusal := b.readCopy(ctx, m.Store, m.From, store.Member(m.From).DSN)
+		b.recorder.expect("the old primary of "+m.Store+" serves no reads", refusal != nil, fmt.Sprint(refusal))
 	}
 	if err := b.site.Heal(); err != nil {
 		return err
@@ -132,10 +134,7 @@ func (b *bank) killLeaders(ctx context.Context) error {
 		if err := b.killLeaderIn(ctx, phase); err != nil {
 			return err
 		}
-		if err := b.restore(ctx); err != nil {
-			return err
-		}
-		if err := b.awaitWhole(ctx); err != nil {
+		if err := b.restartAll(ctx); err != nil {
 			return err
 		}
 	}
@@ -197,50 +196,8 @@ func (b *bank) killLeaderIn(ctx context.Context, phase v1alpha1.SwitchoverPhase)
 			fault = fmt.Sprintf("the leader was killed in the phase %s", h.Phase)
 		}
 	}
-	moves := b.lastMoves()
-	for i := range moves {
-		moves[i].Fault = fault
-	}
+	b.noteFault(fault)
 	b.recorder.expect("the leader dies during "+name, killed != 0, fault)
 	b.recorder.note(name + ": " + fault)
 	return nil
-}
-
-// killAgent leaves the keepers without permits. The same primaries must open again afterwards, with all their data.
-func (b *bank) killAgent(ctx context.Context) error {
-	from := record.Now()
-	b.site.Supervisor().Kill(dev.AgentName(b.primary))
-	// Each old primary must be back as a closed member, and refuse its clients.
-	if _, err := waitUntil(ctx, 3*permitEnds, bankLooks, func() bool {
-		return !slices.ContainsFunc(b.stores, func(s dev.BankStore) bool {
-			tried := b.transfers.since(s.Name, b.primary, from)
-			return len(tried) < refusals || slices.ContainsFunc(tried[:refusals], func(t oracle.Transfer) bool { return t.Outcome != oracle.Refused })
-		})
-	}); err != nil {
-		return err
-	}
-	b.expectStopped("the primaries stop writing without their agent", b.primary, from)
-	if err := b.restore(ctx); err != nil {
-		return err
-	}
-	return b.awaitWhole(ctx)
-}
-
-// stopKeepers leaves only the fuses to close the old primaries.
-func (b *bank) stopKeepers(ctx context.Context) error {
-	old, from := b.primary, record.Now()
-	signal := func(signal syscall.Signal) {
-		for _, s := range b.stores {
-			b.site.Supervisor().Signal(s.Member(old).Keeper, signal)
-		}
-	}
-	signal(syscall.SIGSTOP)
-	b.recorder.mark(report.MarkKill, old, "the keepers in "+old+" are stopped")
-	err := b.disaster(ctx, "keepers-stopped")
-	signal(syscall.SIGCONT)
-	if err != nil {
-		return err
-	}
-	b.expectStopped("the primaries stop writing without their keepers", old, from)
-	return b.awaitWhole(ctx)
 }

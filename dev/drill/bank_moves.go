@@ -65,6 +65,23 @@ func (b *bank) move(ctx context.Context, name string, spec v1alpha1.SwitchoverSp
 	return nil
 }
 
+// moveDespite runs a planned switchover under a fault, so that no bound for speed applies.
+func (b *bank) moveDespite(ctx context.Context, name, fault string) error {
+	if err := b.move(ctx, name, b.leaving(v1alpha1.SwitchoverPlanned)); err != nil {
+		return err
+	}
+	b.noteFault(fault)
+	return nil
+}
+
+// noteFault records the fault under which the last switchover ran.
+func (b *bank) noteFault(fault string) {
+	moves := b.lastMoves()
+	for i := range moves {
+		moves[i].Fault = fault
+	}
+}
+
 func (b *bank) switchover(ctx context.Context, name string) (s *v1alpha1.Switchover, err error) {
 	err = b.persist(ctx, plannedIn, func(ctx context.Context) (err error) {
 		s, err = b.client.Switchovers().Get(ctx, name, metav1.GetOptions{})

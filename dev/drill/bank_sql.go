@@ -13,12 +13,13 @@ import (
 
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
+	"pentad.dev/pentad/unitization/fence"
 )
 
 // statementsIn limits the statements that the drill itself runs at a member.
 const statementsIn = 10 * time.Second
 
-// dialect contains what differs between PostgreSQL and MariaDB.
+// dialect contains what differs between the databases.
 type dialect struct {
 	open func(dsn string) (*sql.DB, error)
 	// port is the query for the server's port.
@@ -27,6 +28,9 @@ type dialect struct {
 	tricks []string
 	// ownParts names the parts of the driver's steps in which the database closes, restarts, catches up, or ends its recovery.
 	ownParts []string
+	// stray are the statements with which an administrator writes at a replica, and strayCheck is the check that must then turn red.
+	stray      []string
+	strayCheck string
 }
 
 func postgresDialect() dialect {
@@ -41,6 +45,8 @@ func postgresDialect() dialect {
 		port:     "SHOW port",
 		tricks:   []string{"SET default_transaction_read_only = off", "SET SESSION CHARACTERISTICS AS TRANSACTION READ WRITE", "SET transaction_read_only = off"},
 		ownParts: []string{"stop", "restart", "recover", "replay", "connect", "catch up", "promote"},
+
+		stray: []string{"SELECT pg_promote()", strayTransfer}, strayCheck: "stray",
 	}
 }
 
@@ -61,7 +67,16 @@ func mariadbDialect() dialect {
 		port:     "SELECT @@port",
 		tricks:   []string{"SET GLOBAL read_only = 0", "SET SESSION tx_read_only = 0", "SET SESSION sql_log_bin = 0"},
 		ownParts: []string{"close", "start", "restart", "disconnect", "apply", "fetch", "detach"},
+
+		stray: []string{"FLUSH PRIVILEGES", strayTransfer}, strayCheck: fence.CheckErrant,
 	}
+}
+
+func mysqlDialect() dialect {
+	d := mariadbDialect()
+	d.tricks = []string{"SET GLOBAL read_only = 0", "SET GLOBAL super_read_only = 0", "SET SESSION transaction_read_only = 0", "SET SESSION sql_log_bin = 0"}
+	d.stray = []string{"FLUSH PRIVILEGES"} // super_read_only refuses an administrator's rows, but not this
+	return d
 }
 
 // execute runs statements until one fails.
@@ -75,10 +90,10 @@ func execute(ctx context.Context, conn *sql.Conn, statements ...string) error {
 }
 
 // visit calls use with a new connection to a member. No cut stalls that connection.
-func (b *bank) visit(ctx context.Context, m dev.BankMember, use func(context.Context, *sql.Conn) error) error {
+func (b *bank) visit(ctx context.Context, dsn string, use func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, statementsIn)
 	defer cancel()
-	db, err := b.dialect.open(m.DSN)
+	db, err := b.dialect.open(dsn)
 	if err != nil {
 		return err
 	}
@@ -91,13 +106,18 @@ func (b *bank) visit(ctx context.Context, m dev.BankMember, use func(context.Con
 	return use(ctx, conn)
 }
 
+// administer runs statements at a member as its administrator.
+func (b *bank) administer(ctx context.Context, m dev.BankMember, statements ...string) error {
+	return b.visit(ctx, m.AdminDSN, func(ctx context.Context, conn *sql.Conn) error { return execute(ctx, conn, statements...) })
+}
+
 // createTables may be repeated after a failure.
 func (b *bank) createTables(ctx context.Context, m dev.BankMember) error {
 	var accounts []string
 	for id := range oracle.BankAccounts {
 		accounts = append(accounts, fmt.Sprintf("(%d, %d)", id, oracle.OpeningBalance))
 	}
-	return b.visit(ctx, m, func(ctx context.Context, conn *sql.Conn) error {
+	return b.visit(ctx, m.DSN, func(ctx context.Context, conn *sql.Conn) error {
 		return execute(ctx, conn,
 			"CREATE TABLE IF NOT EXISTS accounts (id int PRIMARY KEY, balance bigint NOT NULL)",
 			"CREATE TABLE IF NOT EXISTS transfers (id bigint PRIMARY KEY, source int NOT NULL, target int NOT NULL, amount bigint NOT NULL)",
@@ -107,15 +127,15 @@ func (b *bank) createTables(ctx context.Context, m dev.BankMember) error {
 
 // has returns nil if a member has a transfer.
 func (b *bank) has(ctx context.Context, m dev.BankMember, id int64) error {
-	return b.visit(ctx, m, func(ctx context.Context, conn *sql.Conn) error {
+	return b.visit(ctx, m.DSN, func(ctx context.Context, conn *sql.Conn) error {
 		return conn.QueryRowContext(ctx, fmt.Sprint("SELECT id FROM transfers WHERE id = ", id)).Scan(&id)
 	})
 }
 
 // readCopy returns the data of a member. After an error, the Copy is empty.
-func (b *bank) readCopy(ctx context.Context, store string, m dev.BankMember) (oracle.Copy, error) {
-	c := oracle.Copy{Store: store, Member: m.Center}
-	err := b.visit(ctx, m, func(ctx context.Context, conn *sql.Conn) (err error) {
+func (b *bank) readCopy(ctx context.Context, store, member, dsn string) (oracle.Copy, error) {
+	c := oracle.Copy{Store: store, Member: member}
+	err := b.visit(ctx, dsn, func(ctx context.Context, conn *sql.Conn) (err error) {
 		c.Bookings, err = readRows(ctx, conn, "SELECT id, source, target, amount FROM transfers ORDER BY id", func(t *oracle.Booking) []any {
 			return []any{&t.ID, &t.From, &t.To, &t.Amount}
 		})
@@ -125,7 +145,7 @@ func (b *bank) readCopy(ctx context.Context, store string, m dev.BankMember) (or
 		return err
 	})
 	if err != nil {
-		return oracle.Copy{}, fmt.Errorf("read %s in %s: %w", store, m.Center, err)
+		return oracle.Copy{}, fmt.Errorf("read %s in %s: %w", store, member, err)
 	}
 	return c, nil
 }

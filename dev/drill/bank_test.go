@@ -11,12 +11,12 @@ import (
 
 func TestFlagsThatDontFitAStoryWithDatabasesAreRefused(t *testing.T) {
 	for want, cfg := range map[string]Config{
-		"short: only the stories postgres and mariadb":   {Short: true},
-		`plant: "alive" needs story postgres or mariadb`: {Story: StoryUnits, Plant: PlantAlive},
-		"story mariadb has the faults asynchronous and":  {Story: StoryMariaDB, Plant: PlantRemoval},
-		"story postgres has an estate of its own":        {Story: StoryPostgres, Estate: "plain"},
-		`gateways: "on" needs story units or sale`:       {Story: StoryPostgres, Gateways: GatewaysOn},
-		`estate: "bank" needs story postgres or mariadb`: {Story: StoryDiscovery, Estate: "bank"},
+		"short: only the stories postgres, mariadb and mysql":   {Short: true},
+		`plant: "alive" needs story postgres, mariadb or mysql`: {Story: StoryUnits, Plant: PlantAlive},
+		"story mariadb has the faults asynchronous and":         {Story: StoryMariaDB, Plant: PlantRemoval},
+		"story postgres has an estate of its own":               {Story: StoryPostgres, Estate: "plain"},
+		`gateways: "on" needs story units or sale`:              {Story: StoryPostgres, Gateways: GatewaysOn},
+		`estate: "bank" needs story postgres, mariadb or mysql`: {Story: StoryDiscovery, Estate: "bank"},
 	} {
 		cfg.Data = "unused"
 		_, err := New(cfg)

@@ -18,28 +18,29 @@ const (
 	StoryDiscovery = "discovery"
 	// StorySale moves load and shards for a sale, with a TrafficShift, and back again.
 	StorySale = "sale"
-	// StoryPostgres and StoryMariaDB move real databases under bank transfers: as planned, and in three disasters.
+	// StoryPostgres, StoryMariaDB and StoryMySQL move real databases under bank transfers: as planned, and in three disasters.
 	StoryPostgres = "postgres"
 	StoryMariaDB  = "mariadb"
+	StoryMySQL    = "mysql"
 )
 
 // Stories returns the names of all stories. The first is the default.
 func Stories() []string {
-	return []string{StoryUnits, StoryDiscovery, StorySale, StoryPostgres, StoryMariaDB}
+	return []string{StoryUnits, StoryDiscovery, StorySale, StoryPostgres, StoryMariaDB, StoryMySQL}
 }
 
 // story sets and checks the story of the configuration.
 func (c *Config) story() error {
-	if c.Story == StoryPostgres || c.Story == StoryMariaDB || c.Story == "" && c.Plant == PlantAlive {
+	if c.Story == StoryPostgres || c.Story == StoryMariaDB || c.Story == StoryMySQL || c.Story == "" && c.Plant == PlantAlive {
 		return c.bankStory()
 	}
 	switch {
 	case c.Short:
-		return process.Usagef("short: only the stories %s and %s have a short form: leave this out", StoryPostgres, StoryMariaDB)
+		return process.Usagef("short: only the stories %s, %s and %s have a short form: leave this out", StoryPostgres, StoryMariaDB, StoryMySQL)
 	case c.Estate == dev.BankEstate:
-		return process.Usagef("estate: %q needs story %s or %s", c.Estate, StoryPostgres, StoryMariaDB)
+		return process.Usagef("estate: %q needs story %s, %s or %s", c.Estate, StoryPostgres, StoryMariaDB, StoryMySQL)
 	case c.Plant == PlantAlive:
-		return process.Usagef("plant: %q needs story %s or %s", c.Plant, StoryPostgres, StoryMariaDB)
+		return process.Usagef("plant: %q needs story %s, %s or %s", c.Plant, StoryPostgres, StoryMariaDB, StoryMySQL)
 	}
 	ofUnits := c.Plant == PlantAsynchronous || c.Plant == PlantDeadline
 	switch {
@@ -88,7 +89,7 @@ func (d *Drill) story(stopWriting func()) []step {
 		return d.unitSteps(stopWriting)
 	case StorySale:
 		return d.sale.story()
-	case StoryPostgres, StoryMariaDB:
+	case StoryPostgres, StoryMariaDB, StoryMySQL:
 		return d.bank.story()
 	}
 	return d.discoverySteps(stopWriting)

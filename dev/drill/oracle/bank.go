@@ -20,6 +20,8 @@ type BankHistory struct {
 	Moves []StoreMove
 	// Copies contains the data of each member at the end.
 	Copies []Copy
+	// Restored contains the data that a recovery from each store's first base backup and its archive gave at the end.
+	Restored []Copy
 }
 
 // BankStore is a store at the beginning of the story.
@@ -30,6 +32,8 @@ type BankStore struct {
 	// RollsBack says that a member's recovery from a crash may remove logged commits that waited for another member. They count as lost,
 	// although the member's data no longer shows them.
 	RollsBack bool
+	// Archived says that the members share an archive of their log.
+	Archived bool
 }
 
 // Outcome is what a client knows about its transfer.

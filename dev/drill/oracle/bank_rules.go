@@ -13,13 +13,17 @@ const (
 	RuleFenced   = "no transfer accepted after the fence"
 	RuleBalances = "balances conserved"
 	RuleCopies   = "all members equal"
+	RuleArchive  = "the archive restores the primary's data"
 	RuleOverhead = "planned: no writes beyond the database's own time"
 )
 
 func judgeBank(h History, bounds Bounds) (promises, speeds []Finding) {
 	b := NewBank(h.Bank)
-	return []Finding{b.nothingLost(), b.reported(), b.fenced(), b.oneWriter(), b.balances(), b.copies(), noCrash(h), steps(h), b.seen()},
-		[]Finding{b.overhead(bounds)}
+	promises = []Finding{b.nothingLost(), b.reported(), b.fenced(), b.oneWriter(), b.balances(), b.copies()}
+	if slices.ContainsFunc(b.Stores, func(s BankStore) bool { return s.Archived }) {
+		promises = append(promises, b.archives())
+	}
+	return append(promises, noCrash(h), steps(h), b.seen()), []Finding{b.overhead(bounds)}
 }
 
 func (t Transfer) String() string {
@@ -195,6 +199,27 @@ func (b *Bank) copies() Finding {
 		}
 	}
 	f.Measured = fmt.Sprintf("%d of %d", members-f.Violations, members)
+	return f
+}
+
+func (b *Bank) archives() Finding {
+	f := Finding{Rule: RuleArchive, Bound: "the same transfers and balances"}
+	archives := 0
+	for _, s := range b.Stores {
+		if !s.Archived {
+			continue
+		}
+		archives++
+		turns := b.turns[s.Name]
+		primary, _ := b.copyAt(s.Name, turns[len(turns)-1].member)
+		switch i := slices.IndexFunc(b.Restored, func(c Copy) bool { return c.Store == s.Name }); {
+		case i < 0:
+			f.violation("%s was not restored", s.Name)
+		case !b.Restored[i].Equal(primary):
+			f.violation("the restore of %s differs from its primary: they have %d and %d transfers", s.Name, len(b.Restored[i].Bookings), len(primary.Bookings))
+		}
+	}
+	f.Measured = fmt.Sprintf("%d of %d", archives-f.Violations, archives)
 	return f
 }
 

@@ -164,7 +164,16 @@ func TestTheVerdictOnABankNamesExactlyTheBrokenPromises(t *testing.T) {
 			},
 			want: []string{oracle.RuleCopies},
 		},
-		"a primary can't be read": {data: func(h *oracle.BankHistory) { h.Copies = h.Copies[1:] }, want: []string{oracle.RuleCopies}},
+		"a primary can't be read":         {data: func(h *oracle.BankHistory) { h.Copies = h.Copies[1:] }, want: []string{oracle.RuleCopies}},
+		"the archive restores everything": {data: func(h *oracle.BankHistory) { h.Stores[0].Archived, h.Restored = true, h.Copies[:1] }},
+		"the archive was not restored":    {data: func(h *oracle.BankHistory) { h.Stores[0].Archived = true }, want: []string{oracle.RuleArchive}},
+		"the archive ends at a switchover": {
+			data: func(h *oracle.BankHistory) {
+				h.Stores[0].Archived, h.Restored = true, slices.Clone(h.Copies[:1])
+				h.Restored[0].Bookings = h.Restored[0].Bookings[:2]
+			},
+			want: []string{oracle.RuleArchive},
+		},
 		"no Disaster loses anything": {
 			story: func(s *bankStory) {
 				s.Transfers = s.Transfers[:len(s.Transfers)-2]
