@@ -8,6 +8,11 @@ func (d *Driver) Break(rule int) {
 		acknowledgesEarly: rule == 5}
 }
 
+// NoteAnotherBoot makes the notes look as they do after a restart of the machine.
+func (d *Driver) NoteAnotherBoot() error {
+	return d.notes.change(func(n *notes) { n.Opened.Boot = n.Opened.Boot[1:] })
+}
+
 // TryTurn takes the lock of a copy with a connection, and sends no heartbeat.
 var TryTurn = tryTurn
 

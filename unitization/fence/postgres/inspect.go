@@ -8,13 +8,13 @@ import (
 	"os"
 	"regexp"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
 
+	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -213,15 +213,14 @@ func (d *Driver) toolsVersion(ctx context.Context) (string, error) {
 	return version, nil
 }
 
-// identity is the same for two paths that lead to one folder on one machine. Containers share the boot id of their machine.
+// identity is the same for two paths that lead to one folder on one machine.
 func (f dataFolder) identity() string {
 	var stat unix.Stat_t
 	if unix.Stat(string(f), &stat) != nil {
 		return ""
 	}
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	machine := strings.TrimSpace(string(boot))
-	if err != nil {
+	machine := process.BootID()
+	if machine == "" {
 		machine, _ = os.Hostname()
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, machine, stat.Dev, stat.Ino)))[:16]

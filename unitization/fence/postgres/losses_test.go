@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"pentad.dev/pentad/unitization/fence/postgres"
 )
 
 func TestAPlannedMoveKeepsCommitsWithoutSynchronousCommit(t *testing.T) {
@@ -31,6 +33,16 @@ func TestAPlannedMoveKeepsCommitsWithoutSynchronousCommit(t *testing.T) {
 	w.Move(20, "a", "a")
 	w.Give(opened("a", 20))
 	w.expectLoss("b", 0, "synchronous_commit is off")
+}
+
+func TestTheLossAfterARebootWithoutFsyncIsUnknown(t *testing.T) {
+	t.Parallel()
+	w := create(t, 0, "a", "b").start(t)
+	w.halt("a")
+	w.Must(w.Node("a").Database.(*postgres.Driver).NoteAnotherBoot())
+	w.Move(10, "b", "b")
+	w.Give(opened("b", 10))
+	w.expectLoss("a", 0, "fsync is off")
 }
 
 func TestLostHalvesOfTwoPhaseCommitsAreCounted(t *testing.T) {

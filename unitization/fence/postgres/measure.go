@@ -61,16 +61,30 @@ func (d *Driver) reportLoss(ctx context.Context, step fence.Step, own, source *s
 	if wasPrimary {
 		if why := incomplete(&own.wal, &source.wal, fork, noted); why != "" {
 			loss.Token, loss.Uncounted = noted.Opened.Token, why
-		} else if noted.Ending != flushed && loss.Uncounted == "" {
-			var unflushed bool
-			if err := d.ask(ctx, "SELECT "+commitsUnflushed, &unflushed); err != nil {
+		} else if loss.Uncounted == "" {
+			var err error
+			if loss.Uncounted, err = d.unwritten(ctx, noted); err != nil {
 				return err
-			} else if unflushed {
-				loss.Uncounted = "the server has crashed, and synchronous_commit is off for it, a role or a database, so its WAL may lack the last commits"
 			}
 		}
 	}
 	return recordLoss(step, loss)
+}
+
+// unwritten says why the WAL of a former primary may lack commits that it has acknowledged. It returns an empty string if it knows no reason.
+func (d *Driver) unwritten(ctx context.Context, noted notes) (why string, err error) {
+	crashed, rebooted := noted.Ending != flushed, noted.Opened.Boot != "" && noted.Opened.Boot != process.BootID()
+	var unflushed, unsynced bool
+	if crashed || rebooted {
+		err = d.ask(ctx, "SELECT "+commitsUnflushed+", current_setting('fsync') = 'off'", &unflushed, &unsynced)
+	}
+	switch {
+	case crashed && unflushed:
+		why = "the server has crashed, and synchronous_commit is off for it, a role or a database, so its WAL may lack the last commits"
+	case rebooted && unsynced:
+		why = "fsync is off, and the machine may have lost power since the member was opened, so its WAL may lack the last commits"
+	}
+	return why, err
 }
 
 // reportEmptied reports an unknown loss if the member was a primary, and its data directory is empty now.

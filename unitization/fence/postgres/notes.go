@@ -68,6 +68,8 @@ type promotion struct {
 	Token   uint64 `json:"token,string"`
 	PID     int    `json:"pid"`
 	Started int64  `json:"started"`
+	// Boot identifies the start of the machine. It is empty for a member that no keeper of level 5 has promoted.
+	Boot string `json:"boot,omitempty"`
 }
 
 // notebook keeps the notes in a file.

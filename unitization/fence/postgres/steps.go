@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -213,7 +214,7 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	lock, _ := d.data.lockFile()
 	err = d.notes.change(func(n *notes) {
 		n.Wrote, n.Replaced, n.Ending = true, false, ""
-		n.Opened, n.Primary = promotion{step.Order.Token, pid, lock.started}, tenure{step.Self, step.Order.Token}
+		n.Opened, n.Primary = promotion{step.Order.Token, pid, lock.started, process.BootID()}, tenure{step.Self, step.Order.Token}
 	})
 	if err != nil {
 		return err

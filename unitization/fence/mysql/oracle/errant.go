@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 
+	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
@@ -114,7 +115,7 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 	if ctx.Err() != nil {
 		return v, o, ctx.Err()
 	}
-	v.server.Boot = bootID()
+	v.server.Boot = process.BootID()
 	outdated := false // Inspect runs beside steps
 	d.tryNote(func(now *notes) {
 		if outdated = !reflect.DeepEqual(now.Origin, n.Origin); !outdated {

@@ -1,9 +1,7 @@
 package oracle
 
 import (
-	"os"
 	"path/filepath"
-	"strings"
 
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -39,11 +37,6 @@ type serverNote struct {
 	Unwritten bool `json:"unwritten,omitempty"`
 	// Boot identifies the start of the machine. It is empty if the system doesn't tell.
 	Boot string `json:"boot,omitempty"`
-}
-
-func bootID() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
 }
 
 func (d *Driver) notesFile() string { return filepath.Join(d.site.Folder, "mysql-oracle.json") }

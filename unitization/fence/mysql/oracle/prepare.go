@@ -55,7 +55,7 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 	launch.Args = append(launch.Args, "--replicate-same-server-id")
 	err = d.note(func(n *notes) {
 		s := n.Server
-		if (s.Unwritten || s.Unsynced && (s.Boot == "" || s.Boot != bootID())) && family.Crashed(dir, s.BinlogIndex) {
+		if (s.Unwritten || s.Unsynced && (s.Boot == "" || s.Boot != process.BootID())) && family.Crashed(dir, s.BinlogIndex) {
 			n.Origin.Errant = cmp.Or(n.Origin.Errant, tornReason)
 		}
 		if launch.WasPrimary = *n.WasPrimary; n.Origin.Errant != "" {
