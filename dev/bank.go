@@ -35,6 +35,8 @@ type BankConfig struct {
 	MySQL bool
 	// Archive gives the PostgreSQL members of each store a shared WAL archive.
 	Archive bool
+	// KeeperBinary is the executable of the keepers. If it is empty, they run Config.Binary.
+	KeeperBinary string
 	// Keep keeps the databases after Close.
 	Keep bool
 	// Asynchronous plants a fault: the store that should be synchronous is asynchronous too.

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,14 +50,14 @@ func (s *Site) layBank() error {
 	if s.bank.folder, err = os.MkdirTemp("", "pentad-bank-"); err != nil {
 		return err
 	}
-	keepers := Spec{Role: RoleKeeper, dir: "/"}
+	keepers := Spec{Role: RoleKeeper, Binary: s.bank.KeeperBinary, dir: "/"}
 	if os.Geteuid() == 0 {
 		keepers.Binary = filepath.Join(s.bank.folder, "pentad")
 		if keepers.user, err = credential(kind.user); err != nil {
 			return err
 		}
 		s.bank.user = keepers.user
-		if err := errors.Join(os.Chmod(s.bank.folder, 0o755), copyProgram(s.cfg.Binary, keepers.Binary)); err != nil {
+		if err := errors.Join(os.Chmod(s.bank.folder, 0o755), copyProgram(cmp.Or(s.bank.KeeperBinary, s.cfg.Binary), keepers.Binary)); err != nil {
 			return err
 		}
 	}
@@ -131,7 +132,7 @@ func (s *Site) layKeeper(spec Spec, store string, m BankMember, server databaseS
 		Drivers: server.drivers,
 	}
 	if s.centers[m.Center].agent == "" {
-		config.Agent.Permits = nil
+		config.Agent.Permits, config.Relays = nil, nil
 	}
 	text, err := yaml.Marshal(config)
 	if err != nil {

@@ -218,7 +218,7 @@ func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exe
 	cmd.Env = append(cmd.Env, c.spec.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.spec.user}
 	if c.spec.Role == RoleKeeper {
-		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM // a database outlives a keeper that is killed
+		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM // the database then shuts down cleanly
 	}
 	return cmd, files, nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/process/suite"
 )
 
 // pair is an estate with the store "pair", whose members are in hz-a and sh-a.
@@ -29,6 +30,7 @@ type pair struct {
 const createNotes = "CREATE TABLE IF NOT EXISTS notes (id int PRIMARY KEY)"
 
 func start(t *testing.T, bank dev.BankConfig, options ...func(*dev.Config)) *pair {
+	suite.Need(t, bank.Validate())
 	bank.Pair = true
 	p := &pair{estate: startEstate(t, "pair", &bank, options...)}
 	p.driver = map[string]string{v1alpha1.DriverPostgres: "pgx", v1alpha1.DriverMySQL: "mysql"}[bank.Driver]
@@ -92,9 +94,9 @@ func (p *pair) mustRunAlone(primary string) {
 const wayOut = "to go on without a standby, run `pentad ([^`]*)`"
 
 func TestAPairSurvivesTheLossOfEitherMember(t *testing.T) {
-	for _, driver := range []string{v1alpha1.DriverPostgres, v1alpha1.DriverMySQL} {
-		t.Run(driver, func(t *testing.T) {
-			p := start(t, dev.BankConfig{Driver: driver, NoPermits: true})
+	for name, driver := range map[string]string{"PostgreSQL": v1alpha1.DriverPostgres, "MariaDB": v1alpha1.DriverMySQL, "MySQL": v1alpha1.DriverMySQL} {
+		t.Run(name, func(t *testing.T) {
+			p := start(t, dev.BankConfig{Driver: driver, MySQL: name == "MySQL", NoPermits: true})
 			p.write("hz-a", "1")
 
 			// The primary fails. A plain Disaster is refused. If it begins anyway, it waits and names the way out.
