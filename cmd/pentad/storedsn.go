@@ -38,10 +38,10 @@ func newStoreDSNCommand() *cobra.Command {
 string stays the same in a switchover. It contains no password.
 
   libpq   a URL for libpq and pgx; the default for PostgreSQL
-  jdbc    a URL for the PostgreSQL JDBC driver, or for MariaDB Connector/J 3; the default for MariaDB
+  jdbc    a URL for the PostgreSQL JDBC driver, or for MariaDB Connector/J 3; the default for MariaDB and MySQL
   hosts   only the addresses, separated by commas; the default for etcd
 
-Other clients, which include most for MariaDB, can't choose a member. Give them an address of "pentad sidecar", which always leads to the
+Other clients, such as Oracle's Connector/J, can't choose a member. Give them an address of "pentad sidecar", which always leads to the
 primary. See docs/guides/connect/stores/applications.md.`,
 		Example: `  psql "$(pentad store dsn orders --database shop --user app)"
   etcdctl --endpoints "$(pentad store dsn locks)" get key`,
