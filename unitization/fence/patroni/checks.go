@@ -60,6 +60,9 @@ func checkConnections(f facts, errLogin error) fence.Check {
 	switch {
 	case noRoom(errLogin):
 		return problem(name, fence.Red, "the server has no connection left, so the driver may be locked out after a restart, and other members can't follow", connectionsRemedy)
+	case f.ReadOnly:
+		return problem(name, fence.Red, "default_transaction_read_only is on, so nobody can write while this cluster is the primary",
+			"remove it from the cluster's configuration, and reload: a standby refuses writes without it")
 	case f.Reserved:
 		return green(name, "the driver's role has reserved connections")
 	case f.Free < spareConnections:

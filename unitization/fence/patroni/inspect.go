@@ -41,6 +41,8 @@ type facts struct {
 	// Free is how many more sessions applications could open. Reserved says that the driver's role has connections that they can't use.
 	Free     int
 	Reserved bool
+	// ReadOnly says that the transactions of applications are read-only by default.
+	ReadOnly bool
 	// Unarchived is the number of files that wait for the archiver, and ArchiverFails says that its last attempt has failed.
 	Unarchived    int
 	ArchiverFails bool
@@ -70,6 +72,7 @@ SELECT json_build_object(
 	- coalesce(current_setting('reserved_connections', true)::int, 0) - (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'),
 'Reserved', current_setting('is_superuser')::bool OR current_setting('reserved_connections', true)::int > 0
 	AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'pg_use_reserved_connections' AND pg_has_role(oid, 'USAGE')),
+'ReadOnly', current_setting('default_transaction_read_only')::bool,
 'Unarchived', (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'),
 'ArchiverFails', (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
 'Slots', ARRAY(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary ORDER BY 1 LIMIT 5),

@@ -177,6 +177,13 @@ func TestUsedUpConnectionsAreRedAndDoNotStopADisaster(t *testing.T) {
 	must(t, b.write(1))
 }
 
+func TestAReadOnlyDefaultIsRed(t *testing.T) {
+	t.Parallel()
+	_, b := startAdopted(t)
+	must(t, errors.Join(b.exec("ALTER SYSTEM SET default_transaction_read_only = on"), b.exec("SELECT pg_reload_conf()")))
+	b.want(fence.CheckConnections, fence.Red, "default_transaction_read_only")
+}
+
 func TestAnArchiverThatIsBehindIsRedAndStandbysThatArchiveFillTheGap(t *testing.T) {
 	t.Parallel()
 	shared := &archive{mode: "always"}
