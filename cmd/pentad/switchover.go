@@ -214,6 +214,9 @@ func newSwitchoverAbortCommand() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
+			if len(s.Status.StorePlan) > 0 && s.Status.FreezeEpoch != "" {
+				fmt.Fprintf(cmd.ErrOrStderr(), "A fenced primary takes no writes until it has opened again. `pentad switchover explain %s` names each that fails.\n", s.Name)
+			}
 			return nil
 		}),
 	}

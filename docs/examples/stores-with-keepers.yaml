@@ -1,4 +1,4 @@
-# One Store for each driver with a keeper. `pentad store run` runs beside each member, and listens at the address `keeper`.
+# One Store for each driver with a keeper. `pentad keeper` runs beside each member, and listens at the address `keeper`.
 #
 # PostgreSQL: each commit waits for one standby. A primary that is cut off ends when its permit does.
 apiVersion: pentad.dev/v1alpha1

@@ -66,7 +66,7 @@ func (c checker) enoughMembers() []answers.StoreCheck {
 	light, remedy := answers.Yellow, ""
 	switch {
 	case c.move.withoutStandby() && ready >= needed:
-		remedy = "remove the store from spec.withoutStandby, unless these members are about to fail: it needn't give up its guarantee"
+		remedy = "remove the store from spec.withoutStandby, unless these members are about to stop or fail: it needn't give up its guarantee"
 	case c.move.withoutStandby():
 		remedy = repair + " soon: until then, only the primary has the writes that it acknowledges"
 	case ready < needed:

@@ -36,6 +36,8 @@ func TestTheChecksOfAStoreWithTooFewMembersNameTheWayOut(t *testing.T) {
 		"it isn't needed":     {[]edit{dead("a"), wasBehind("b", 0)}, disaster("db"), "Yellow members, Yellow a findings", "needn't give up its guarantee"},
 		"two of three are gone": {[]edit{dead("a"), dead("c")}, disaster(), "Red members, Yellow a findings, Yellow c findings",
 			"--without-standby db --accept-data-loss`"},
+		"the survivor has forgotten writes": {[]edit{pair, dead("a"), wasBehind("b", 0), fails("b", "replication")}, disaster("db"),
+			"Yellow members, Yellow a findings, Yellow b replication, Yellow b lossLimit", "the loss is unknown, because the check replication fails at b"},
 		"a second Disaster": {[]edit{pair, alone, dead("a")}, disaster("db"), "Yellow members, Yellow guarantee, Yellow a findings, Yellow b lossLimit",
 			"a Disaster may lose acknowledged writes"},
 	} {

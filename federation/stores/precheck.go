@@ -2,6 +2,7 @@ package stores
 
 import (
 	"slices"
+	"strings"
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -104,7 +105,24 @@ func (c checker) disasterLoss(target Member) []answers.StoreCheck {
 	if found.Light == answers.Red && synchronous {
 		found.Light, found.Remedy = answers.Yellow, "expect a longer switchover: it first copies all acknowledged writes from the other members"
 	}
+	if why := c.doubt(target); why != "" && (found.Light == answers.Green || synchronous) {
+		found.Light, found.Finding = answers.Yellow, "the loss is unknown, because "+why+"; "+found.Finding
+		found.Remedy = "read that check, and expect that acknowledged writes may be lost: the old primary counts and saves them when it is back"
+	}
 	return []answers.StoreCheck{found}
+}
+
+// doubt says why the target's lag doesn't show what a Disaster loses, or returns an empty string. The check replication is red at a primary
+// that doesn't wait for its standbys, and at a standby that lacks writes which it has acknowledged. In a Synchronous store, the target may
+// rely on any member.
+func (c checker) doubt(target Member) string {
+	red := c.centers(func(m Member) bool {
+		return (m.Center == target.Center || c.lossless()) && isRed(m.Findings, fence.CheckReplication)
+	})
+	if len(red) == 0 || c.primary.state() == answers.MemberOpen {
+		return ""
+	}
+	return "the check replication fails at " + strings.Join(red, ", ")
 }
 
 // proof warns if a Disaster would wait for the fence of an old primary that can't report it (rule 17 of ownership).

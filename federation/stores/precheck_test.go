@@ -118,7 +118,7 @@ func TestOnlyWhatMattersForAMoveFromAToBIsRed(t *testing.T) {
 		"disaster, only the target":       {disaster, []edit{upToDate, dead("a"), dead("c")}, "Yellow a findings, Yellow c findings"},
 		"disaster, no second writer":      {disaster, []edit{upToDate, silentFor("a", 10*time.Second), opened("b")}, "Yellow a findings"},
 		"disaster, 0 may mean unknown":    {disaster, []edit{asynchronous, dead("a")}, "Yellow a findings, Yellow b lossLimit"},
-		"disaster, commits didn't wait":   {disaster, []edit{fails("a", "replication"), dead("a")}, "Yellow members, Yellow a findings, Yellow a guarantee"},
+		"disaster, commits didn't wait":   {disaster, []edit{fails("a", "replication"), dead("a")}, "Yellow members, Yellow a findings, Yellow b lossLimit, Yellow a guarantee"},
 		"disaster, no proof":              {disaster, []edit{upToDate, noPermit, dead("a")}, "Yellow a findings, Yellow a proof"},
 		"disaster, another database": {disaster, []edit{upToDate, dead("a"), at("b", func(m *Member) { m.Findings.Lineage = "two" })},
 			"Red b lineage, Yellow a findings"},
