@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 const (
@@ -96,12 +97,13 @@ func (r *run) makeRoom(ctx context.Context) {
 }
 
 func (f *facts) connections() fence.Check {
+	p := problems{name: fence.CheckConnections, found: family.ReadOnlySessions(f.variables)}
 	switch {
 	case f.freeConnections < room:
-		return red(fence.CheckConnections, "Raise max_connections, or limit the applications' accounts with MAX_USER_CONNECTIONS.",
+		p.red("Raise max_connections, or limit the applications' accounts with MAX_USER_CONNECTIONS.",
 			"Only %d of %s connections are free, so other members may be unable to follow this one.", f.freeConnections, f.variables["max_connections"])
 	case strings.HasPrefix(f.variables["init_connect"], refuseLogin):
-		return yellow(fence.CheckConnections, "See the check order.", "The member refuses applications until it follows or opens.")
+		p.yellow("See the check order.", "The member refuses applications until it follows or opens.")
 	}
-	return green(fence.CheckConnections, "%d of %s connections are free.", f.freeConnections, f.variables["max_connections"])
+	return p.or("%d of %s connections are free.", f.freeConnections, f.variables["max_connections"])
 }

@@ -302,7 +302,9 @@ func (f *facts) settings() fence.Check {
 func (f *facts) errant() fence.Check {
 	switch why := f.origin.why(f.own); {
 	case why == resetReason && f.own.open:
-		return red(fence.CheckErrant, "Restart this member's keeper and server. Then copy each replica anew.", "The member %s.", why)
+		return red(fence.CheckErrant, family.ErrantPrimaryRemedy, "The member %s.", why)
+	case why == resetReason && f.opens():
+		return red(fence.CheckErrant, "See the check order.", "The member's data was replaced by an older copy, or its binlog was reset.")
 	case f.own.open && f.origin.Errant == "" && !f.own.loose:
 		return green(fence.CheckErrant, "The member is open, so its transactions are the store's.")
 	case why != "":

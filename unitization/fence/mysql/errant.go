@@ -132,7 +132,7 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 		source = nil
 	}
 	v, o := n.Origin.judge(v, source)
-	if n.Primary != nil && n.Primary.Binlog.wasReset(ctx, d.config.DataDir, v.binlogIndex) {
+	if n.Primary != nil && (n.Primary.Binlog.wasReset(ctx, d.config.DataDir, v.binlogIndex) || !v.open && d.wasRestored(ctx, s, v)) {
 		o.Errant = resetReason
 	}
 	if v.link == nil {

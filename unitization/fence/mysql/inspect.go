@@ -152,6 +152,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 		f.primary, logs = d.askPrimary(ctx, target)
 	}
 	if f.opens() {
+		d.noteReached(ctx, s)
 		f.twins = twins(d.askAll(ctx, task.Others(), successorLimit, func(peer) bool { return false }))
 	}
 	var source *view

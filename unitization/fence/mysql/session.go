@@ -69,6 +69,10 @@ func (d *Driver) open(ctx context.Context, c *gomysql.Config) (_ *session, err e
 	} else if err != nil {
 		return nil, err
 	}
+	if err := s.Exec(ctx, "SET SESSION TRANSACTION READ WRITE"); err != nil { // the variable's name depends on the version
+		s.Close()
+		return nil, err
+	}
 	return &session{Session: s}, nil
 }
 

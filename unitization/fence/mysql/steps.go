@@ -6,17 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
-const (
-	// noTimeLimit is the value of rpl_semi_sync_master_timeout in a synchronous store: ten years, in milliseconds.
-	noTimeLimit = 10 * 365 * 24 * 3600 * 1000
-	// reclaimLimit is how long a restarted primary waits for the other members' positions.
-	reclaimLimit = time.Second
-)
+// noTimeLimit is the value of rpl_semi_sync_master_timeout in a synchronous store: ten years, in milliseconds.
+const noTimeLimit = 10 * 365 * 24 * 3600 * 1000
 
 // Fence implements fence.Database.
 func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
@@ -154,7 +150,7 @@ func (d *Driver) Promote(ctx context.Context, step fence.Step) error {
 		if _, _, err = r.closeAndDrain(ctx); err != nil {
 			return err
 		}
-		return r.detach(ctx)
+		return errors.Join(r.detach(ctx), family.ForgetReached(r.site, r.Task))
 	})
 }
 
@@ -259,6 +255,7 @@ func (r *run) openMember(ctx context.Context) error {
 			return err
 		}
 	}
+	defer r.noteReached(ctx, r.db)
 	return r.db.exec(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
 }
 
@@ -284,36 +281,11 @@ func (r *run) takeOver(ctx context.Context, before notes) error {
 		return err
 	}
 	if before.Primary != nil && !r.opened.Load() && !r.faults.skipReclaim.Active() {
-		if err = r.reclaim(ctx, own); err != nil {
+		if err = r.reclaim(ctx, own, before.Primary); err != nil {
 			return err
 		}
 	}
 	return r.detach(ctx)
-}
-
-// reclaim fetches the writes that a restarted primary has sent to its replicas, but no longer has itself (rule 11 of stores).
-func (r *run) reclaim(ctx context.Context, own view) error {
-	r.Doing("compare", "")
-	for _, p := range r.askAll(ctx, r.Others(), reclaimLimit, func(peer) bool { return false }) {
-		ahead := p.history
-		ahead.state = append(p.received().list(), p.state...)
-		if p.err != nil || p.open || p.lineage != own.lineage || p.token() > r.Order.Token || p.token() < own.token() ||
-			own.at().covers(ahead.at()) || !own.within(ahead) || !p.feeds(own.at()) {
-			continue
-		}
-		// Writes that an administrator made at that replica don't belong to the store.
-		if slices.ContainsFunc(ahead.at().list(), func(g gtid) bool { return !own.at().has(g) && g.server != own.serverID }) {
-			continue
-		}
-		err := r.fetch(ctx, p)
-		if err == nil {
-			own, err = r.db.look(ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
 }
 
 // setWaiting makes commits wait for a replica if the Store is synchronous. It never weakens a database that it has only adopted: Inspect

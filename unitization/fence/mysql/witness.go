@@ -49,3 +49,13 @@ func (b binlogNote) wasReset(ctx context.Context, dataDir, index string) bool {
 	at, _ := parsePosition(b.At)
 	return oldest.file(ctx, dataDir, files[0]) == nil && (filepath.Base(files[0]) < b.File || !latest(oldest.before).covers(at))
 }
+
+// precedes reports whether all files of the binlog are newer than the noted one.
+func (b binlogNote) precedes(dataDir, index string) bool {
+	files, _ := logFiles(dataDir, index)
+	if len(files) == 0 {
+		return true
+	}
+	created, _, err := binlogHead(dataDir, files[0])
+	return err != nil || created > b.Created
+}

@@ -172,7 +172,9 @@ func (f *facts) settings(p *findings) string {
 func (f *facts) errant(p *findings) string {
 	remedy := "Save what you need of its data. Then copy it anew: " + copyAnew + "."
 	if opens(f.task) {
-		remedy = "Stop the other members' keepers, and empty their data directories. Restart this member's keeper, and then start the others."
+		if remedy = family.ErrantPrimaryRemedy; !f.own.open {
+			remedy = "See the check order."
+		}
 	}
 	p.redIf(f.origin.Errant != "", remedy, "The member %s.", f.origin.Errant)
 	ahead := f.ahead.minus(f.own.retrieved)
@@ -199,6 +201,7 @@ func (f *facts) conflicts(p *findings) string {
 }
 
 func (f *facts) connections(p *findings) string {
+	*p = family.ReadOnlySessions(f.variables)
 	used, limit := number(f.status["threads_connected"]), number(f.variables["max_connections"])
 	p.yellowIf(used+spareConnections > limit, "Raise max_connections, or give the applications' accounts MAX_USER_CONNECTIONS.",
 		"%d of %d connections are in use, so a member that returns may get none.", used, limit)

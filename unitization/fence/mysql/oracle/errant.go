@@ -96,11 +96,12 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 		source = nil
 	}
 	o := n.Origin.judge(v, source)
-	applying, logging, err := filters(ctx, s, v.link)
-	switch {
+	applying, logging, err1 := filters(ctx, s, v.link)
+	restored, err2 := d.wasRestored(ctx, s, v, n)
+	switch err := cmp.Or(err1, err2); {
 	case err != nil:
 		return v, o, err
-	case !o.Binlog.holds(d.config.DataDir, v):
+	case restored || !o.Binlog.holds(d.config.DataDir, v):
 		o.Errant = resetReason
 	case o.Errant != "":
 	case v.open && !v.logs:

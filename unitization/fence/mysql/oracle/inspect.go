@@ -144,6 +144,7 @@ func (d *Driver) compare(ctx context.Context, s *session, f *facts) error {
 			f.ahead = before.executed.minus(p.executed).minus(before.executed.from(p.uuid))
 		}
 	} else if opens(f.task) {
+		d.noteReached(ctx, s, before)
 		f.others = slices.DeleteFunc(d.askAll(ctx, f.task.Others(), glanceLimit, nil), func(p peer) bool { return p.err != nil })
 	}
 	if f.own, f.origin, err = d.examine(ctx, s, source); err != nil {

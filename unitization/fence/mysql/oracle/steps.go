@@ -118,7 +118,10 @@ func (r *run) fetch(ctx context.Context, source peer) error {
 
 // Promote implements fence.Database.
 func (d *Driver) Promote(ctx context.Context, step fence.Step) error {
-	return d.step(ctx, step, (*run).connect, (*run).promote)
+	if err := d.step(ctx, step, (*run).connect, (*run).promote); err != nil {
+		return err
+	}
+	return family.ForgetReached(d.site, step.Task)
 }
 
 // promote closes the member and removes its source, unless this order has opened it already.
@@ -158,26 +161,10 @@ func (r *run) mayOpen(ctx context.Context) error {
 		return errNoGTIDs
 	case token != 0 && own.token > token:
 		return fmt.Errorf("%w: the table pentad.token has %d, and the order has %d", fence.ErrLowerToken, own.token, token)
-	case own.open || own.token < token:
+	case own.open:
 		return nil
 	}
-	// A restarted primary that has lost transactions would give their GTIDs to new ones.
-	r.Doing("compare", "")
-	writer := own.uuid
-	if n, _ := r.notes(); n.Primary != nil { // a restored backup has a new UUID
-		writer = cmp.Or(n.Primary.UUID, writer)
-	}
-	for _, p := range r.askAll(ctx, r.Others(), glanceLimit, nil) {
-		if lost := p.executed.plus(p.retrieved).from(writer).minus(own.executed); p.err == nil && p.uuid != own.uuid && len(lost) > 0 {
-			// The token's row of an interrupted Open may have committed meanwhile.
-			if own, err = look(ctx, r.db); err != nil || own.executed.covers(lost) {
-				return err
-			}
-			return fmt.Errorf("this member has lost its transactions %.200s, which member %s has: move the store there with a Disaster, "+
-				"or copy member %[2]s anew to give them up", lost, p.Name)
-		}
-	}
-	return nil
+	return r.mayReopen(ctx, own)
 }
 
 func (r *run) open(ctx context.Context) error {
@@ -231,9 +218,10 @@ func (r *run) open(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, _, err := r.vet(ctx, nil); err != nil { // some settings make only an open member errant
+	if own, _, err = r.vet(ctx, nil); err != nil { // some settings make only an open member errant
 		return err
 	}
+	defer r.noteReached(ctx, r.db, own)
 	return r.commit(ctx, "UPDATE pentad.token SET opened = UTC_TIMESTAMP(6) WHERE token = ? AND opened IS NULL", token)
 }
 

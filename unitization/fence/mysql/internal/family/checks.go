@@ -2,6 +2,7 @@ package family
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -88,4 +89,25 @@ func CheckDisk(free, total uint64) fence.Check {
 		return Yellow(fence.CheckDisk, remedy, finding, free/1e6, total/1e6)
 	}
 	return Green(fence.CheckDisk, finding, free/1e6, total/1e6)
+}
+
+// ErrantPrimaryRemedy is the remedy for an open primary that is errant.
+const ErrantPrimaryRemedy = "Stop the other members' keepers, and empty their data directories. Restart this member's keeper, and then start the others."
+
+var setsReadOnly = regexp.MustCompile(`(?i)\btransaction\b[^;]*\bread\s+only\b|\b(tx|transaction)_read_only\s*:?=\s*['"]?(1|on|true)\b`)
+
+// ReadOnlySessions returns a red finding for each global variable that makes the sessions of applications read-only at an open member.
+func ReadOnlySessions(variables Row) (found []fence.Check) {
+	const effect = "so applications can't write while this member is the primary."
+	for _, name := range []string{"transaction_read_only", "tx_read_only"} { // MariaDB before 11.1 has only the second name
+		if variables[name] == "ON" {
+			remedy := "Run SET GLOBAL " + name + " = OFF, remove transaction_read_only from the server's configuration, and let applications reconnect."
+			found = append(found, Red(fence.CheckConnections, remedy, "%s is ON, %s", name, effect))
+			break
+		}
+	}
+	if setsReadOnly.MatchString(variables["init_connect"]) {
+		found = append(found, Red(fence.CheckConnections, "Remove that statement from init_connect.", "init_connect makes sessions read-only, %s", effect))
+	}
+	return found
 }
