@@ -39,6 +39,17 @@ func (r *run) serve(ctx context.Context) error {
 	return r.db.admit(ctx, true)
 }
 
+// allowWrites turns tx_read_only off at a closed member. That default stops the writes of applications, and of replication once it starts
+// again. The statement needs SUPER, so without that privilege the server restarts.
+func (r *run) allowWrites(ctx context.Context) error {
+	values, err := r.db.named(ctx, "SHOW GLOBAL VARIABLES LIKE 't%_read_only'")
+	if err != nil || len(family.ReadOnlySessions(values)) == 0 || r.db.exec(ctx, "SET GLOBAL TRANSACTION READ WRITE") == nil {
+		return err
+	}
+	r.site.Log.Warn("restarting the closed server to turn tx_read_only off")
+	return r.restart(ctx, shutdown)
+}
+
 // turnAway refuses applications until the member follows or opens. At a closed member, it also ends their sessions.
 func (r *run) turnAway(ctx context.Context) error {
 	if err := r.db.admit(ctx, false); err != nil {
@@ -97,7 +108,7 @@ func (r *run) makeRoom(ctx context.Context) {
 }
 
 func (f *facts) connections() fence.Check {
-	p := problems{name: fence.CheckConnections, found: family.ReadOnlySessions(f.variables)}
+	p := problems{name: fence.CheckConnections, found: append(family.ReadOnlySessions(f.variables), f.entrance...)}
 	switch {
 	case f.freeConnections < room:
 		p.red("Raise max_connections, or limit the applications' accounts with MAX_USER_CONNECTIONS.",

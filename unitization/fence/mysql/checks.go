@@ -176,6 +176,8 @@ func (f *facts) role() fence.Check {
 			l.source(), primary.Name, primary.Address)
 	case !l.applies() || !l.receives():
 		p.red(reconnect, "Replication from %s has stopped: %v.", primary.Name, errorOr(l.failure(), "a thread was stopped by hand"))
+	case f.staleLogin:
+		p.red("Wait: the keeper connects the member again.", "Replication still uses an earlier account, password or CA.")
 	case !l.streams():
 		p.yellow("Check the primary, and the network to it.", "The member can't reach %s: %v.", primary.Name, errorOr(l.failure(), "it is connecting"))
 	}
@@ -193,7 +195,7 @@ func errorOr(err error, text string) string {
 }
 
 func (f *facts) replication() fence.Check {
-	p, v := problems{name: fence.CheckReplication}, f.variables
+	p, v := problems{name: fence.CheckReplication, found: f.discarded}, f.variables
 	waits := v["rpl_semi_sync_master_enabled"] == "ON"
 	if waits && f.own.link.applies() {
 		p.red("Run SET GLOBAL rpl_semi_sync_master_enabled = 0.", "This replica has rpl_semi_sync_master_enabled, so it waits for a replica of its own.")
@@ -219,7 +221,7 @@ func (f *facts) replication() fence.Check {
 			p.red("Set "+name+" = 1.", "The Store is Synchronous, but %s is %s, so a power cut can lose acknowledged writes.", name, v[name])
 		}
 	}
-	const reopen = "Restart the keeper and its server: the driver then sets semi-sync as the Store declares."
+	const reopen = "Reload the keeper, which ends no session: the driver then sets semi-sync as the Store declares."
 	if f.own.link.streams() && f.status["rpl_semi_sync_slave_status"] != "ON" {
 		p.red(reopen, "The Store is Synchronous, but this replica acknowledges nothing (rpl_semi_sync_slave_enabled).")
 	}
@@ -251,8 +253,9 @@ func (f *facts) distance() fence.Check {
 	case f.primary == nil:
 		return green(fence.CheckLag, "The member follows no other member now.")
 	case f.primary.err != nil:
-		return yellow(fence.CheckLag, "Check the primary, and the network to it.", "The lag is unknown, because %s doesn't answer: %v.",
-			f.primary.Name, f.primary.err)
+		return yellow(fence.CheckLag, "Check the primary, and the network to it.",
+			"The lag is unknown, because %s doesn't answer: %v. %d received transactions are not applied yet.",
+			f.primary.Name, f.primary.err, f.own.received().index()-f.own.at().index())
 	case f.behind == 0:
 		return green(fence.CheckLag, "The member has all transactions of %s.", f.primary.Name)
 	}

@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/process/planted"
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 const (
@@ -42,6 +43,7 @@ type Driver struct {
 	spares                chan *session
 	progress              atomic.Pointer[progress]
 	turnLimit             time.Duration
+	relay                 family.RelayMeter
 	lag                   lagMeter
 }
 

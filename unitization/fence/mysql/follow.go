@@ -78,6 +78,9 @@ func (r *run) follow(ctx context.Context, target fence.Member) error {
 	}
 	// A relay log that can't be applied is no loss if the primary is open, because the primary then decides what the store has.
 	unapplied := r.drain(ctx)
+	if r.db == nil { // a restart has failed
+		return unapplied
+	}
 	own, err := r.db.look(ctx)
 	if err != nil {
 		return errors.Join(unapplied, err)
@@ -159,7 +162,7 @@ func (r *run) alreadyFollows(ctx context.Context, target fence.Member) (bool, er
 	if err != nil || !l.follows(target) || !l.receives() || !l.applies() || len(named) > 0 {
 		return false, err
 	}
-	if !l.streams() {
+	if !l.streams() || r.staleLogin(l) {
 		return false, r.ask(ctx, target, answerLimit).err
 	}
 	status, err := r.db.named(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_slave_status'")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 const (
@@ -46,6 +47,9 @@ type facts struct {
 	schedule, primarySchedule schedule
 	free, total               uint64
 	obstacles                 []string
+	// entrance and discarded are the findings of CheckEntrance and RelayMeter.
+	entrance, discarded []fence.Check
+	staleLogin          bool
 	// primary is the member that this one should follow. It is nil if there is none.
 	primary *peer
 	// twins are other members that share a server_id. Only the primary looks for them.
@@ -164,6 +168,8 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	read(fence.CheckErrant, err)
 	if err == nil {
 		d.measureLag(f, logs)
+		f.discarded = d.relay.Observe(d.site, task, f.own.received().index(), source != nil && source.open)
+		f.staleLogin = source != nil && d.staleLogin(f.own.link)
 	}
 	if err == nil && f.own.link != nil {
 		f.conflict, err = d.readConflict(ctx, s)
@@ -177,6 +183,13 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	read(fence.CheckSessions, f.readSessions(ctx, s))
 	f.free, f.total, err = diskSpace(d.config.DataDir)
 	read(fence.CheckDisk, err)
+	f.entrance = family.CheckEntrance(ctx, task, f.variables, func(ctx context.Context, m fence.Member) error {
+		s, err := d.remote(ctx, m)
+		if err == nil {
+			s.close()
+		}
+		return err
+	})
 	return f, nil
 }
 

@@ -108,7 +108,7 @@ func (r *run) startLoader(ctx context.Context, private, socket string) (stop fun
 	folder, log := r.newFolder(), filepath.Join(r.site.Folder, "copy.log")
 	_ = os.Remove(log)
 	apart := []string{"--datadir=" + folder, "--innodb-data-home-dir=" + folder, "--innodb-log-group-home-dir=" + folder,
-		"--innodb-undo-directory=" + folder, "--aria-log-dir-path=" + folder, "--log-error=" + log, "--skip-log-bin"}
+		"--innodb-undo-directory=" + folder, "--aria-log-dir-path=" + folder, "--log-error=" + log, "--skip-log-bin", "--transaction-read-only=0"}
 	install := r.program(ctx, "mariadb-install-db", slices.Concat(r.site.Command[1:], apart,
 		[]string{"--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve"})...)
 	if err := install.explain(install.Run()); err != nil {

@@ -56,9 +56,10 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 	d.keepReserve()
 	launch.WasPrimary, launch.Args = *now.WasPrimary, []string{
 		"--read-only=1", "--gtid-strict-mode=1",
-		"--log-slave-updates=1",  // each member can be the source of a CatchUp
-		"--skip-slave-start=1",   // a fenced replica must not acknowledge for its old primary
-		"--relay-log-recovery=0", // that recovery deletes the relay log
+		"--transaction-read-only=0", // it stops replication too
+		"--log-slave-updates=1",     // each member can be the source of a CatchUp
+		"--skip-slave-start=1",      // a fenced replica must not acknowledge for its old primary
+		"--relay-log-recovery=0",    // that recovery deletes the relay log
 		// Before 10.11.9, a start with the replica's half of semi-sync truncates the binlog (MDEV-33465).
 		"--rpl-semi-sync-slave-enabled=0",
 		"--rpl-semi-sync-slave-kill-conn-timeout=1", // a replica that disconnects waits so long for a primary that is cut off

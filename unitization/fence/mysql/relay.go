@@ -5,14 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
 // drain stops a replica's connection to its source, and applies its whole relay log. The primary may have acknowledged all of it (rule 9 of
@@ -68,6 +71,9 @@ var errNumberUsed = errors.New("the member has used a sequence number of its sou
 // salvage applies the relay log of a replica whose two threads are stopped, as after a restart. With GTIDs, START SLAVE would delete that
 // log. So salvage finds the first transaction that is missing, and lets the server go on from there without GTIDs, and with the delay of l.
 func (r *run) salvage(ctx context.Context, l link) error {
+	if err := r.allowWrites(ctx); err != nil {
+		return err
+	}
 	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
 		return err
 	}
@@ -83,7 +89,9 @@ func (r *run) salvage(ctx context.Context, l link) error {
 		index = strings.TrimSuffix(name, filepath.Ext(name)) + ".index"
 	}
 	files, err := logFiles(r.config.DataDir, index)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) && l["Master_Log_File"] == "" { // RESET SLAVE has deleted the relay log with its index
+		return nil
+	} else if err != nil {
 		return fmt.Errorf("read the relay log: %w", err)
 	}
 	var first *transaction
@@ -175,6 +183,9 @@ func (r *run) await(ctx context.Context, goal position, fromSource bool) error {
 		if l.applyError() == errOutOfOrder {
 			return fmt.Errorf("%w: %w", errNumberUsed, l.failure())
 		}
+		if l.applyError() != 0 && !fromSource {
+			return fmt.Errorf("replication has stopped at %s, before %s: %s: %w", l["Gtid_Slave_Pos"], goal, family.KeepRelayLog, l.failure())
+		}
 		if !l.applies() || fromSource && l.failure() != nil || fromSource && !l.receives() && l["Until_Condition"] != "Gtid" {
 			return errors.Join(fmt.Errorf("replication has stopped at %s, before %s", l["Gtid_Slave_Pos"], goal), l.failure())
 		}
@@ -194,6 +205,9 @@ func (r *run) replicateFrom(ctx context.Context, source peer, acknowledge bool, 
 	}
 	password, err := r.password()
 	if err != nil {
+		return err
+	}
+	if err := r.allowWrites(ctx); err != nil {
 		return err
 	}
 	if err := r.db.exec(ctx, "STOP SLAVE"); err != nil {
@@ -267,3 +281,13 @@ func (r *run) fetch(ctx context.Context, source peer) error {
 
 // follows reports whether the link leads to a member, as the driver would set it up.
 func (l link) follows(m fence.Member) bool { return l.source() == m.Address && l.usesGTIDs() }
+
+// staleLogin reports whether the replica would reconnect with another account, password or CA than the keeper's configuration has.
+func (d *Driver) staleLogin(l link) bool {
+	const passwordLine = 5                                                 // see flush_master_info in sql/rpl_mi.cc of MariaDB
+	text, _ := os.ReadFile(filepath.Join(d.config.DataDir, "master.info")) // without it, only the link counts
+	lines := strings.Split(string(text), "\n")
+	password, err := d.password()
+	return l["Master_User"] != d.config.User || d.config.CAFile != "" && l["Master_SSL_CA_File"] != d.config.CAFile ||
+		err == nil && len(lines) > passwordLine && lines[passwordLine] != password
+}

@@ -13,7 +13,7 @@ import (
 const reclaimLimit = time.Second
 
 // reclaim fetches the writes that a restarted primary has sent to its replicas, but no longer has itself. It fails if some are still missing,
-// unless a switchover has chosen the member (rules 11 and 54 of stores).
+// unless a switchover has chosen the member (rules 11 and 55 of stores).
 func (r *run) reclaim(ctx context.Context, own view, was *primaryNote) error {
 	r.Doing("compare", "")
 	// With a new binlog, the position doesn't say what the tables have, and a fetch would apply transactions twice.

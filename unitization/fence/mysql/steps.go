@@ -112,6 +112,9 @@ func (r *run) catchUp(ctx context.Context) error {
 					}
 					return r.refusePlanned(origin.why(own))
 				}
+				if r.db == nil { // a restart has failed
+					return err
+				}
 				err = errors.Join(err, r.drain(ctx))
 			}
 			errs = append(errs, err)
@@ -278,6 +281,9 @@ func (r *run) acceptErrant(ctx context.Context, before view) error {
 func (r *run) takeOver(ctx context.Context, before notes) error {
 	own, _, err := r.closeAndDrain(ctx)
 	if err != nil {
+		return err
+	}
+	if err := r.allowWrites(ctx); err != nil {
 		return err
 	}
 	if before.Primary != nil && !r.opened.Load() && !r.faults.skipReclaim.Active() {

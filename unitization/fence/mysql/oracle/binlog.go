@@ -139,14 +139,16 @@ func (d *Driver) scanFor(ctx context.Context, v view, wanted set, found func(tra
 	return err
 }
 
-// Pause implements fence.Database. Both times are exact to the microsecond.
+// Pause implements fence.Database. Both times are exact to the microsecond. An errant member measures nothing, because the last commit
+// before its opening may not be the old primary's.
 func (d *Driver) Pause(ctx context.Context, token uint64) (pause fence.Pause, found bool, _ error) {
 	s, err := d.local(ctx, "")
 	if err != nil {
 		return pause, false, err
 	}
 	defer s.Close()
-	rows, err := s.Rows(ctx, "SELECT fork, opened, @@log_bin_index AS files FROM pentad.token WHERE token = ? AND opened IS NOT NULL AND fork <> ''", token)
+	rows, err := s.Rows(ctx, `SELECT fork, opened, @@log_bin_index AS files FROM pentad.token
+		WHERE token = ? AND opened IS NOT NULL AND fork <> '' AND errant = 0`, token)
 	if len(rows) == 0 {
 		return pause, false, err
 	}

@@ -14,7 +14,7 @@ import (
 
 const (
 	twinRemedy    = "Give each member its own server_id. If the server_uuid is the same, stop the replica's keeper and delete auto.cnf in its data directory."
-	restartRemedy = "Restart the keeper and its server: the driver then sets this again."
+	reloadRemedy  = "Reload the keeper, which ends no session: the driver then sets this again."
 	networkRemedy = "Check the primary, and the network to it."
 )
 
@@ -95,12 +95,15 @@ func (f *facts) role(p *findings) string {
 	p.redIf(!attached, seeKeeper, "The member doesn't replicate from the primary %s at %s.", name, f.primary.Address)
 	p.redIf(attached && (!l.applies() || !l.receives()), "Correct the cause, but skip no transaction. The keeper then connects the member again.",
 		"Replication from %s has stopped: %v.", name, cmp.Or(l.failure("SQL", "IO"), errStopped))
+	p.redIf(attached && f.staleLogin, "Wait: the keeper connects the member again.", "Replication still uses an earlier account, password or CA.")
+	p.redIf(f.readmits, "Wait: the keeper admits them.", "The member still refuses applications, although its XA transactions have ended.")
 	p.yellowIf(!l.streams(), networkRemedy, "The member can't reach %s: %v.", name, cmp.Or(l.failure("IO"), errors.New("it is connecting")))
 	return fmt.Sprintf("The member is closed, and follows %s.", name)
 }
 
 func (f *facts) replication(p *findings) string {
 	const source = "rpl_semi_sync_source_"
+	*p = f.discarded
 	v, all := f.variables, append([]peer{{Member: fence.Member{Name: f.task.Self}, view: f.own}}, f.others...)
 	for i, a := range all {
 		for _, b := range all[:i] {
@@ -120,17 +123,17 @@ func (f *facts) replication(p *findings) string {
 	for _, name := range []string{"sync_binlog", "sync_relay_log", "innodb_flush_log_at_trx_commit"} {
 		p.redIf(v[name] != "1", "Set "+name+" = 1.", "The Store is Synchronous, but %s is %s, so a power cut can lose acknowledged writes.", name, v[name])
 	}
-	p.redIf(f.own.link.streams() && f.status["rpl_semi_sync_replica_status"] != "ON", restartRemedy, "This replica acknowledges nothing.")
+	p.redIf(f.own.link.streams() && f.status["rpl_semi_sync_replica_status"] != "ON", reloadRemedy, "This replica acknowledges nothing.")
 	if opens(f.task) && f.own.open {
 		for _, s := range [][2]string{
 			{"enabled", "ON"}, {"wait_no_replica", "ON"}, {"wait_point", "AFTER_SYNC"}, {"timeout", fmt.Sprint(noTimeLimit)},
 			{"wait_for_replica_count", fmt.Sprint(wanted)},
 		} {
 			name := source + s[0]
-			p.redIf(v[name] != s[1], restartRemedy, "%s is %s, but a Synchronous store needs %s.", name, v[name], s[1])
+			p.redIf(v[name] != s[1], reloadRemedy, "%s is %s, but a Synchronous store needs %s.", name, v[name], s[1])
 		}
 		clients := number(f.status[source+"clients"])
-		p.redIf(waits && f.status[source+"status"] != "ON", restartRemedy, "The primary has stopped waiting for replicas.")
+		p.redIf(waits && f.status[source+"status"] != "ON", reloadRemedy, "The primary has stopped waiting for replicas.")
 		p.redIf(clients < wanted, "Bring a replica back.", "%d replicas are connected, so all writes wait.", clients)
 		p.redIf(clients > uint64(len(f.task.Others())), "Turn rpl_semi_sync_replica_enabled off at replicas that are not members.",
 			"%d replicas acknowledge writes, so an acknowledged write may be at no other member.", clients)
@@ -142,7 +145,8 @@ func (f *facts) distance(p *findings) string {
 	if f.primary == nil {
 		return "The member follows no other member now."
 	}
-	p.yellowIf(f.primary.err != nil, networkRemedy, "The lag is unknown: %v.", f.primary.err)
+	p.yellowIf(f.primary.err != nil, networkRemedy, "The lag is unknown: %v. %d received transactions are not applied yet.",
+		f.primary.err, f.own.retrieved.minus(f.own.executed).count())
 	return fmt.Sprintf("The member is %d transactions, %d bytes and %s behind %s.", f.primary.executed.minus(f.own.executed).count(), f.lagBytes,
 		f.lag.Round(time.Millisecond), f.primary.Name)
 }
@@ -196,12 +200,16 @@ func (f *facts) unlogged(p *findings) string {
 
 func (f *facts) conflicts(p *findings) string {
 	p.redIf(f.blocked > 1, "End the session that holds the lock.", "Replication waits for a lock, with a transaction that is %d s old.", f.blocked)
+	p.redIf(len(f.backupLocks) > 0 && f.own.link != nil, "Wait for the backup, or end its session with KILL.",
+		"A session holds a backup lock or the global read lock. A switchover would end all %d sessions here.", f.clients)
 	p.redIf(f.own.link.delayed(), "Set SOURCE_DELAY = 0, or remove the member from the Store.", "The replica has a delay of %s s.", f.own.link["SQL_Delay"])
 	return "Nothing holds replication up."
 }
 
 func (f *facts) connections(p *findings) string {
-	*p = family.ReadOnlySessions(f.variables)
+	*p = append(family.ReadOnlySessions(f.variables), f.entrance...)
+	p.yellowIf(len(f.unfinished) > 0 && !f.own.open, "Commit them or roll them back at the primary. XA RECOVER lists them.",
+		"The member refuses applications, because they could commit %d prepared XA transactions here.", len(f.unfinished))
 	used, limit := number(f.status["threads_connected"]), number(f.variables["max_connections"])
 	p.yellowIf(used+spareConnections > limit, "Raise max_connections, or give the applications' accounts MAX_USER_CONNECTIONS.",
 		"%d of %d connections are in use, so a member that returns may get none.", used, limit)

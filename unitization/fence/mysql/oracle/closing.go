@@ -72,7 +72,8 @@ func (r *run) close(ctx context.Context) error {
 	if err := r.refuseWrites(ctx); err != nil {
 		return err
 	}
-	return r.hide(ctx, hidden || crowded || r.Action() == fence.Follow)
+	ids, err := preparedIDs(ctx, r.db)
+	return r.hide(ctx, hidden || crowded || err != nil || len(ids) > 0 || r.Action() == fence.Follow)
 }
 
 // PrepareStop implements fence.Stopper. In a clean stop, MySQL acknowledges the commits that wait for a replica. So only a closed server gets one.

@@ -43,6 +43,7 @@ type Driver struct {
 	startedClosed, crowded atomic.Bool
 	// probing says that Prepare runs a private server in the data directory.
 	probing atomic.Bool
+	relay   family.RelayMeter
 	lag     family.LagMeter[set]
 }
 

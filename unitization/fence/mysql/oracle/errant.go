@@ -98,6 +98,9 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 	o := n.Origin.judge(v, source)
 	applying, logging, err1 := filters(ctx, s, v.link)
 	restored, err2 := d.wasRestored(ctx, s, v, n)
+	if restored && n.Primary.UUID != v.uuid && v.position(nil).Compare(family.ReadReached(d.site).At) < 0 {
+		restored = false // the GTIDs of a backup describe its data, and with a new UUID none is used twice
+	}
 	switch err := cmp.Or(err1, err2); {
 	case err != nil:
 		return v, o, err

@@ -27,7 +27,7 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 		}
 		family.KeepReserve(d.config.DataDir, d.site.Log)
 		r.crowded.Store(false)
-		return r.hide(ctx, false)
+		return r.admitReaders(ctx)
 	})
 }
 
@@ -98,6 +98,9 @@ func (r *run) follow(ctx context.Context, target fence.Member) error {
 			return primary.err
 		}
 	}
+	if n.Primary != nil {
+		r.notePrepared(ctx)
+	}
 	return r.attach(ctx, primary)
 }
 
@@ -126,7 +129,7 @@ func (r *run) follows(ctx context.Context, target fence.Member) (bool, error) {
 	switch {
 	case err != nil || l.source() != target.Address || !l.receives() || !l.applies() || l["Auto_Position"] != "1" || len(own.named) > 0:
 		return false, err
-	case !l.streams():
+	case !l.streams() || r.staleLogin(ctx, r.db, l):
 		return false, r.ask(ctx, target, answerLimit).err
 	}
 	status, err := r.db.Named(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_replica_status'")

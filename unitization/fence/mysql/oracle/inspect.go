@@ -28,6 +28,13 @@ type facts struct {
 	own               view
 	origin            origin
 	variables, status row
+	// entrance and discarded are the findings of CheckEntrance and RelayMeter.
+	entrance, discarded []fence.Check
+	staleLogin          bool
+	// backupLocks are the granted locks that stop replication. unfinished is the result of Driver.unfinished.
+	backupLocks, unfinished []string
+	// readmits says that the last of those transactions has ended, and Follow has not admitted applications yet.
+	readmits bool
 	// primary is the member to follow, or nil. others are the members that have answered.
 	primary *peer
 	others  []peer
@@ -87,6 +94,8 @@ func (d *Driver) gather(ctx context.Context, f *facts) error {
 		return values
 	}
 	f.grants, f.volatile = column("SHOW GRANTS"), column(tablesWhere+"engine = 'MEMORY'")
+	f.backupLocks = column(`SELECT object_type FROM performance_schema.metadata_locks
+		WHERE object_type IN ('BACKUP LOCK', 'GLOBAL') AND lock_type = 'SHARED' AND lock_status = 'GRANTED'`)
 	if f.large = column("SELECT trx_id FROM information_schema.innodb_trx WHERE trx_rows_modified > 10000"); err != nil {
 		return err
 	}
@@ -118,7 +127,13 @@ func (d *Driver) gather(ctx context.Context, f *facts) error {
 			f.blocked = max(f.blocked, number(p["Time"]))
 		}
 	}
-	return errors.Join(err1, err2)
+	n, err3 := d.notes()
+	f.unfinished, err = d.unfinished(ctx, s)
+	f.readmits = len(n.Prepared) > 0 && len(f.unfinished) == 0
+	f.entrance = family.CheckEntrance(ctx, f.task, f.variables, func(ctx context.Context, m fence.Member) error {
+		return d.visit(ctx, m, glanceLimit, func(context.Context, *session) error { return nil })
+	})
+	return errors.Join(err, err1, err2, err3)
 }
 
 // compare reads the facts that involve other members.
@@ -150,6 +165,8 @@ func (d *Driver) compare(ctx context.Context, s *session, f *facts) error {
 	if f.own, f.origin, err = d.examine(ctx, s, source); err != nil {
 		return err
 	}
+	f.discarded = d.relay.Observe(d.site, f.task, f.own.executed.plus(f.own.retrieved).count(), source != nil && source.open)
+	f.staleLogin = source != nil && d.staleLogin(ctx, s, f.own.link)
 	if p, l := f.primary, f.own.link; p != nil {
 		f.lag = d.lag.Observe(time.Now(), f.own.executed, p.executed, p.err == nil, set.covers)
 		if !f.own.executed.covers(p.executed) {

@@ -31,6 +31,9 @@ func TestErrantReplica(t *testing.T) {
 	g.Finish(10, "b", at)
 	g.complete("b")
 	g.loss("a", "errant member was promoted")
+	if pause, found, err := g.Node("b").Database.Pause(t.Context(), 10); found || err != nil {
+		t.Errorf("got the pause %+v and the error %v, want neither", pause, err)
+	}
 	g.shows("c", open("b", 10), fence.CheckErrant, fence.Red, "older than an errant primary")
 	g.empty("a")
 	g.empty("c")
@@ -56,6 +59,8 @@ func TestFailedTransactionIsNeverSkipped(t *testing.T) {
 	g.write("a", 1)
 	g.shows("b", open("a", 0), fence.CheckRole, fence.Red, "1062")
 	g.fails(g.Try(t.Context(), "b", open("a", 0), nil), "skips none")
+	g.fails(g.Try(t.Context(), "b", open("a", 0), nil), "only copy of acknowledged writes")
+	g.shows("b", open("a", 0), fence.CheckRole, fence.Red, "Duplicate entry")
 	g.sql("b", "SET gtid_next = ?; BEGIN; COMMIT", g.value("a", "SELECT @@server_uuid")+":3")
 	g.Give(open("a", 0))
 	g.shows("b", open("a", 0), fence.CheckErrant, fence.Red, "has skipped")
@@ -223,6 +228,7 @@ func TestPrimaryThatWasRestoredFromABackup(t *testing.T) {
 	dir := g.member("a").Config.DataDir
 	g.sql("a", "CLONE LOCAL DATA DIRECTORY = ?", dir+".backup")
 	g.write("a", 3)
+	g.allGreen(open("a", 0))
 	g.halt("a")
 	g.Must(errors.Join(os.RemoveAll(dir), os.Rename(dir+".backup", dir)))
 	g.fails(g.Try(t.Context(), "a", open("a", 0), nil), "has lost its transactions")

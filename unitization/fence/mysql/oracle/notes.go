@@ -16,6 +16,8 @@ type notes struct {
 	Copy   string     `json:"copy,omitempty"`
 	Server serverNote `json:"server,omitzero"`
 	Origin origin     `json:"origin,omitzero"`
+	// Prepared has the XA transactions that were unfinished when the member, as a former primary, began to follow.
+	Prepared []string `json:"prepared,omitempty"`
 	// Events has the events that replication has disabled here, by their quoted names.
 	Events map[string]eventNote `json:"events,omitempty"`
 }

@@ -23,6 +23,7 @@ const plugins = "--plugin-load-add=semisync_source.so;semisync_replica.so;mysql_
 // forced are the settings of each start.
 var forced = []string{
 	"read_only=ON", "super_read_only=ON",
+	"transaction_read_only=OFF",        // it stops replication and the clone plugin too
 	"offline_mode=ON",                  // the member may have writes that the store has lost
 	"skip_replica_start=ON",            // a fenced replica must not acknowledge for its old primary
 	"relay_log_recovery=OFF",           // it discards acknowledged transactions

@@ -15,16 +15,24 @@ import (
 const (
 	// stopWaiting turns the primary's half of semi-sync off. With it, a replica would wait for a replica of its own.
 	stopWaiting = "SET GLOBAL rpl_semi_sync_source_enabled = 0"
+	// readWrite removes a default that stops the writes of applications, and of an applier that starts.
+	readWrite = "SET GLOBAL transaction_read_only = 0"
 	// stallLimit is how long the applier may stand still in a switchover before the driver ends the sessions whose locks may hold it up.
 	stallLimit = time.Second
 )
 
-// stop runs a form of STOP REPLICA.
+// stop runs a form of STOP REPLICA. The server refuses that during LOCK INSTANCE FOR BACKUP, so stop then ends the clients' sessions.
 func (r *run) stop(ctx context.Context, threads string) error {
 	var refusal error
 	err := r.orHalt(ctx, func(ctx context.Context) error {
-		refusal = r.db.Exec(ctx, "STOP REPLICA "+threads)
-		return ctx.Err()
+		return until(ctx, func() (bool, error) {
+			if err := r.db.Exec(ctx, "STOP REPLICA "+threads); !family.IsError(err, errBackupLock) {
+				refusal = err
+				return true, ctx.Err()
+			}
+			_, err := r.kill(ctx, r.isClient)
+			return false, err
+		})
 	})
 	if err == nil && !errors.Is(refusal, context.DeadlineExceeded) {
 		return refusal
@@ -80,7 +88,7 @@ func (r *run) drain(ctx context.Context) error {
 	if err != nil || own.executed.covers(own.retrieved) {
 		return err
 	}
-	if err := r.db.Script(ctx, stopWaiting, "START REPLICA SQL_THREAD FOR CHANNEL ''"); err != nil {
+	if err := r.db.Script(ctx, stopWaiting, readWrite, "START REPLICA SQL_THREAD FOR CHANNEL ''"); err != nil {
 		return err
 	}
 	return r.await(ctx, "apply", own.retrieved)
@@ -108,8 +116,8 @@ func (r *run) await(ctx context.Context, part string, goal set) error {
 		case err != nil || len(left) == 0:
 			return true, err
 		case !l.applies():
-			return true, fmt.Errorf("%d transactions can't be applied, and the driver skips none: remove the cause, or copy the member anew: %w",
-				left.count(), cmp.Or(l.failure("SQL"), errStopped))
+			return true, fmt.Errorf("%d transactions can't be applied, and the driver skips none: %s: %w",
+				left.count(), family.KeepRelayLog, cmp.Or(l.failure("SQL"), errStopped))
 		case !own.retrieved.covers(left) && (!l.receives() || l.failure("IO") != nil):
 			return true, cmp.Or(l.failure("IO"), errStopped)
 		case left.count() != before:
@@ -163,5 +171,12 @@ func (r *run) replicateFrom(ctx context.Context, source peer) error {
 	if err := r.stopWaiting(ctx); err != nil {
 		return err
 	}
-	return r.db.Script(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = 1", "START REPLICA FOR CHANNEL ''")
+	return r.db.Script(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = 1", readWrite, "START REPLICA FOR CHANNEL ''")
+}
+
+// staleLogin reports whether the replica would reconnect with another account, password or CA than the keeper's configuration has.
+func (d *Driver) staleLogin(ctx context.Context, s *session, l link) bool {
+	stored, _ := s.Column(ctx, "SELECT user_password FROM mysql.slave_master_info WHERE channel_name = ''") // without it, only the link counts
+	password, err := d.password()
+	return l["Source_User"] != d.config.User || l["Source_SSL_CA_File"] != d.config.CAFile || err == nil && len(stored) > 0 && stored[0] != password
 }

@@ -8,7 +8,7 @@ import (
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
-// mayReopen returns an error if a closed primary has lost transactions, unless a switchover has chosen it since (STORE-54).
+// mayReopen returns an error if a closed primary has lost transactions, unless a switchover has chosen it since (STORE-55).
 func (r *run) mayReopen(ctx context.Context, own view) error {
 	n, err := r.notes()
 	was := cmp.Or(n.Primary, &primaryNote{})

@@ -22,6 +22,7 @@ const (
 	errNoSuchThread       = 1094
 	errNoSuchTable        = 1146
 	errNoSuchVariable     = 1193
+	errBackupLock         = 3857
 )
 
 type (

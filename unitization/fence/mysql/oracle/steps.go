@@ -208,6 +208,11 @@ func (r *run) open(ctx context.Context) error {
 			return err
 		}
 	}
+	if !own.open {
+		if err := r.db.Exec(ctx, readWrite); err != nil {
+			return err
+		}
+	}
 	r.admitReplicas(ctx)
 	if err := r.db.Exec(ctx, "SET GLOBAL read_only = 0, GLOBAL offline_mode = 0"); err != nil {
 		return err

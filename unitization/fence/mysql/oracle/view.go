@@ -85,6 +85,13 @@ func links(ctx context.Context, s *session) (l link, named []string, _ error) {
 			l = link(r)
 		}
 	}
+	if l.failure("SQL") != nil { // the coordinator's message only refers to this table
+		causes, _ := s.Column(ctx, `SELECT REGEXP_REPLACE(last_error_message, '^Worker [0-9]+ failed executing | at source log [^;]*', '')
+			FROM performance_schema.replication_applier_status_by_worker WHERE channel_name = '' AND last_error_number = ?`, l["Last_SQL_Errno"])
+		if len(causes) > 0 {
+			l["Last_SQL_Error"] = causes[0]
+		}
+	}
 	return l, named, err
 }
 

@@ -101,7 +101,7 @@ func ReadOnlySessions(variables Row) (found []fence.Check) {
 	const effect = "so applications can't write while this member is the primary."
 	for _, name := range []string{"transaction_read_only", "tx_read_only"} { // MariaDB before 11.1 has only the second name
 		if variables[name] == "ON" {
-			remedy := "Run SET GLOBAL " + name + " = OFF, remove transaction_read_only from the server's configuration, and let applications reconnect."
+			remedy := "Run SET GLOBAL " + name + " = OFF, and let applications reconnect."
 			found = append(found, Red(fence.CheckConnections, remedy, "%s is ON, %s", name, effect))
 			break
 		}

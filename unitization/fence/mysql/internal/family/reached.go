@@ -13,7 +13,7 @@ import (
 )
 
 // Reached says how far a primary had come when its driver last saw it open. It reveals an older copy of the data even if no replica answers
-// (STORE-54). It has a file of its own, which an operator deletes to accept that copy.
+// (STORE-55). It has a file of its own, which an operator deletes to accept that copy.
 type Reached struct {
 	At fence.Position `json:"at"`
 	// LSN is the end of InnoDB's redo log on disk, which a crash doesn't take back.
@@ -68,6 +68,7 @@ var ErrOlderData = errors.New("its data is older than when it was last open")
 
 // StaysClosed is the error of Open at a primary that has lost writes.
 func StaysClosed(site fence.Site, cause error) error {
-	return fmt.Errorf("this member has lost its transactions, and stays closed: move the store to a replica with a Disaster; "+
+	return fmt.Errorf("this member has lost its transactions, and stays closed: "+
+		"move the store to a replica with a Disaster (a Synchronous pair needs --without-standby); "+
 		"or, to give them up, stop the other keepers, empty their data directories, and delete %s: %w", reachedFile(site), cause)
 }
