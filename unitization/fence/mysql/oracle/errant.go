@@ -88,6 +88,7 @@ func (o origin) judge(v view, source *view) origin {
 // examine looks at the member's own server, and notes what that proves.
 func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, origin, error) {
 	n, err1 := d.notes()
+	before := family.ReadReached(d.site) // an Open beside this call must not make the record newer than the view
 	v, err2 := look(ctx, s)
 	if err := cmp.Or(err1, err2); err != nil {
 		return v, n.Origin, err
@@ -97,8 +98,8 @@ func (d *Driver) examine(ctx context.Context, s *session, source *view) (view, o
 	}
 	o := n.Origin.judge(v, source)
 	applying, logging, err1 := filters(ctx, s, v.link)
-	restored, err2 := d.wasRestored(ctx, s, v, n)
-	if restored && n.Primary.UUID != v.uuid && v.position(nil).Compare(family.ReadReached(d.site).At) < 0 {
+	restored, err2 := d.wasRestored(ctx, s, v, n, before)
+	if restored && n.Primary.UUID != v.uuid && v.position(nil).Compare(before.At) < 0 {
 		restored = false // the GTIDs of a backup describe its data, and with a new UUID none is used twice
 	}
 	switch err := cmp.Or(err1, err2); {

@@ -12,7 +12,8 @@ import (
 func (r *run) mayReopen(ctx context.Context, own view) error {
 	n, err := r.notes()
 	was := cmp.Or(n.Primary, &primaryNote{})
-	recorded := n.Primary != nil && family.ReadReached(r.site) != family.Reached{}
+	before := family.ReadReached(r.site)
+	recorded := n.Primary != nil && before != family.Reached{}
 	if err != nil || r.Order.Token > max(own.token, was.Token) && !recorded {
 		return err
 	}
@@ -29,7 +30,7 @@ func (r *run) mayReopen(ctx context.Context, own view) error {
 			return family.StaysClosed(r.site, fmt.Errorf("member %s has %.200s", p.Name, lost))
 		}
 	}
-	restored, err := r.wasRestored(ctx, r.db, own, n)
+	restored, err := r.wasRestored(ctx, r.db, own, n, before)
 	if restored {
 		return family.StaysClosed(r.site, family.ErrOlderData)
 	}
@@ -37,11 +38,10 @@ func (r *run) mayReopen(ctx context.Context, own view) error {
 }
 
 // wasRestored reports whether a closed primary has older data than it had. After a crash without syncs, a lower position doesn't prove that.
-func (d *Driver) wasRestored(ctx context.Context, s *session, v view, n notes) (bool, error) {
+func (d *Driver) wasRestored(ctx context.Context, s *session, v view, n notes, before family.Reached) (bool, error) {
 	if n.Primary == nil || v.open {
 		return false, nil
 	}
-	before := family.ReadReached(d.site)
 	now, err := s.Reached(ctx, v.position(nil))
 	return err == nil && (n.Origin.Errant != tornReason || now.LSN < before.LSN) && now.Behind(before, d.config.DataDir, v.server.BinlogIndex), err
 }
