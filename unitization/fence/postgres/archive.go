@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +26,11 @@ const (
 // archiver is the result of archiverSQL.
 type archiver struct {
 	Mode string
-	// Configured says that there is an archive_command or an archive_library.
+	// Configured says that there is an archive_library, or an archive_command other than true. Command is a hash of both.
 	Configured bool
+	Command    string
+	// Archived is the segment that the archiver has last reported as done, if that was since the last reload.
+	Archived string
 	// Failed is the file that the archiver has last failed for, if that file still waits.
 	Failed string
 	// Backlog is the size of the segments that wait, and Keep is wal_keep_size. Both are in bytes.
@@ -36,7 +40,10 @@ type archiver struct {
 }
 
 const archiverSQL = `WITH waiting AS (SELECT left(name, -6) AS name FROM pg_ls_dir('` + statusFolder + `', true, false) name WHERE name LIKE '%.ready')
-SELECT json_build_object('Mode', current_setting('archive_mode'), 'Configured', current_setting('archive_command') || current_setting('archive_library') <> '',
+SELECT json_build_object('Mode', current_setting('archive_mode'),
+'Configured', current_setting('archive_command') || current_setting('archive_library') !~ '^ *((/usr)?(/bin/)?true|:|exit 0)? *(#.*)?$',
+'Command', hashtext(current_setting('archive_command') || current_setting('archive_library'))::text,
+'Archived', (SELECT last_archived_wal FROM pg_stat_archiver WHERE length(last_archived_wal) = 24 AND last_archived_time > pg_conf_load_time()),
 'Failed', (SELECT name FROM waiting JOIN pg_stat_archiver ON name = last_failed_wal),
 'Backlog', (SELECT count(*) FROM waiting WHERE length(name) = 24) * pg_size_bytes(current_setting('wal_segment_size')),
 'Keep', pg_size_bytes(current_setting('wal_keep_size')), 'Loaded', (extract(epoch FROM pg_conf_load_time()) * 1e6)::bigint)`
@@ -101,8 +108,32 @@ func (d *Driver) repairArchive(ctx context.Context, failed string) {
 	}
 }
 
+// readBack is the result of fetching an archived segment. loaded is archiver.Loaded at that time.
+type readBack struct {
+	name    string
+	loaded  int64
+	missing bool
+}
+
+// verifyArchiver fetches one archived segment after each reload, and more while they are missing. It returns the last one if that was missing.
+func (d *Driver) verifyArchiver(ctx context.Context, a archiver) (missing string) {
+	last := cmp.Or(d.readBack.Load(), &readBack{})
+	if last.missing {
+		missing = last.name
+	}
+	if name := cmp.Or(a.Archived, missing); name != "" && (last.missing || a.Loaded > last.loaded) {
+		d.repairs.start(ctx, func(ctx context.Context) {
+			if found, _ := d.fetch(ctx, name, nil); ctx.Err() == nil { // a command that fails doesn't find it either
+				d.readBack.Store(&readBack{name, a.Loaded, !found})
+			}
+		})
+	}
+	return missing
+}
+
 // skipArchived marks a failed file and its successors as archived, as long as the archive has the same bytes. A fence can end an archiver between
-// its copy and its mark, and many commands refuse a file that exists.
+// its copy and its mark, and many commands refuse a file that exists. A partial segment may differ: two members have then left one timeline at
+// different places. Recovery never reads such a file.
 func (d *Driver) skipArchived(ctx context.Context, failed string) (skipped bool, err error) {
 	names, err := d.data.unarchived()
 	i := slices.Index(names, failed)
@@ -114,7 +145,7 @@ func (d *Driver) skipArchived(ctx context.Context, failed string) (skipped bool,
 		_, err := d.fetch(ctx, name, func(path string) {
 			theirs, errTheirs := os.ReadFile(path)
 			ours, errOurs := os.ReadFile(d.data.path(walFolder, name))
-			same = errTheirs == nil && errOurs == nil && bytes.Equal(ours, theirs)
+			same = strings.HasSuffix(name, ".partial") || errTheirs == nil && errOurs == nil && bytes.Equal(ours, theirs)
 		})
 		if !same {
 			return skipped, err
@@ -198,6 +229,8 @@ type archiveFacts struct {
 	// primary is nil unless the member follows one that answers.
 	primary                    *archiver
 	open, restores, unverified bool
+	// missing is the result of verifyArchiver.
+	missing string
 	// gap is the content of the file at gapPath.
 	gap, gapPath string
 	err          error
@@ -219,6 +252,8 @@ func (d *Driver) inspectArchive(ctx context.Context, task fence.Task, open bool)
 	f.restores = d.restores()
 	if failed := f.own.Failed; f.own.runs(open) && (f.unverified || failed != "") {
 		d.repairs.start(ctx, func(ctx context.Context) { d.repairArchive(ctx, failed) })
+	} else if f.own.runs(open) && f.restores {
+		f.missing = d.verifyArchiver(ctx, f.own)
 	}
 	if primary, named := task.Target(); named && !open && task.Action() == fence.Follow {
 		if theirs, err := d.archiver(ctx, primary); err == nil {
@@ -239,6 +274,9 @@ func checkArchive(f archiveFacts) fence.Check {
 	if f.gap != "" {
 		v.yellow(f.gap, "take a new base backup, and then delete "+f.gapPath)
 	}
+	if f.missing != "" {
+		v.yellow("the archiver reports "+f.missing+" as archived, but restore_command doesn't find it", "make both commands use one archive, and take a new base backup")
+	}
 	if f.unverified {
 		v.yellow("the driver still searches the archive for segments that the old primary has left out", "if this lasts, check that restore_command reads what this member archives")
 	}
@@ -256,6 +294,8 @@ func checkArchive(f archiveFacts) fence.Check {
 		v.yellow(fmt.Sprintf("archive_mode is %s here and %s at the primary, so this member would not take over unarchived WAL", f.own.Mode, p.Mode), "use one archive_mode at all members")
 	case p.Mode == "on" && p.Backlog > f.own.Keep+smallBacklog:
 		v.red(fmt.Sprintf("the primary has not archived %s of WAL, and this member keeps only %s", size(p.Backlog), size(f.own.Keep)), wait)
+	case p.Mode == "on" && p.Command != f.own.Command:
+		v.yellow("archive_command or archive_library differs from the primary's, so this member may not continue the archive", "give all members the same value")
 	}
 	if !f.own.archives() {
 		return v.check(fence.CheckArchive, "the member archives no WAL")

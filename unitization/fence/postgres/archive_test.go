@@ -11,24 +11,27 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/conformance"
 )
 
-// backUp returns a base backup that needs the archive.
-func (w world) backUp(member string) string {
+// backUp returns a base backup that needs the archive, unless further flags say otherwise.
+func (w world) backUp(member string, flags ...string) string {
 	w.t.Helper()
 	m, dir := w.member(member), filepath.Join(w.t.TempDir(), "backup")
-	w.run("", "pg_basebackup", "--pgdata", dir, "--checkpoint=fast", "--wal-method=none", "--no-sync",
-		"--dbname", "postgres://pentad@"+m.Address+"/postgres?sslmode=disable&passfile="+filepath.Join(m.Dir, "driver", "pgpass"))
+	w.run("", "pg_basebackup", append([]string{"--pgdata", dir, "--checkpoint=fast", "--wal-method=none", "--no-sync",
+		"--dbname", "postgres://pentad@" + m.Address + "/postgres?sslmode=disable&passfile=" + filepath.Join(m.Dir, "driver", "pgpass")}, flags...)...)
 	return dir
 }
 
 // expectRestore restores a backup to this moment, as the guide to backups says, and compares it with the primary. The result takes the primary's port.
-func (w world) expectRestore(backup, primary string) {
+func (w world) expectRestore(backup, primary string) *conformance.Server {
 	w.t.Helper()
 	w.write(primary, 1)
 	want := w.IDs(primary)
 	var now string
 	w.Must(w.admin(primary).QueryRow(w.t.Context(), "SELECT now()::text").Scan(&now))
+	w.write(primary, 1)
+	w.Node(primary).Database.Inspect(w.t.Context(), fence.Task{})
 	w.fill(primary, 1)
 	w.awaitArchiver(primary)
 	for _, m := range w.Members {
@@ -38,12 +41,13 @@ func (w world) expectRestore(backup, primary string) {
 	writeFile(w.t, filepath.Join(backup, "recovery.signal"), "")
 	m := w.member(primary)
 	_, port, _ := strings.Cut(m.Address, ":")
-	w.startByHand(w.Node(primary).Server.Log, m.Command[0], "-D", backup, "-p", port, "-c", "archive_mode=off", "-c", "synchronous_standby_names=",
+	server := w.startByHand(w.Node(primary).Server.Log, m.Command[0], "-D", backup, "-p", port, "-c", "archive_mode=off", "-c", "synchronous_standby_names=",
 		"-c", "recovery_target_time="+now, "-c", "recovery_target_action=promote")
 	w.await(primary, "SELECT NOT pg_is_in_recovery()")
 	if got := w.IDs(primary); !slices.Equal(got, want) {
 		w.t.Errorf("the restore has the ids %v, want %v", got, want)
 	}
+	return server
 }
 
 // movePlanned is Move with Task.Planned at the target's Open.
@@ -166,4 +170,31 @@ func TestAMemberJoinsFromABackupThatNeedsTheArchive(t *testing.T) {
 	if w.expectLoss("a", 0, "a backup has replaced"); w.did("a", "copy") {
 		t.Error("the member needed a whole copy")
 	}
+}
+
+func TestAnArchiveCommandThatArchivesNothingIsNotGreen(t *testing.T) {
+	w := archiving(t, "a", "b").start(t)
+	w.alter("b", "archive_command = '/bin/true'")
+	w.expectCheck(w.Task("b", standing), fence.CheckArchive, fence.Red, "this member would not")
+	w.alter("b", "archive_command = 'cp %p /dev/null'")
+	w.expectCheck(w.Task("b", standing), fence.CheckArchive, fence.Yellow, "differs from the primary's")
+	w.movePlanned(10, "b")
+	task := w.Task("b", opened("b", 10))
+	w.fill("b", 1)
+	w.expectCheck(task, fence.CheckArchive, fence.Yellow, "restore_command doesn't find")
+	w.alter("b", "archive_command = DEFAULT")
+	w.await("b", "SELECT current_setting('archive_command') !~ 'null'")
+	w.fill("b", 2)
+	w.expectCheck(task, fence.CheckArchive, fence.Green)
+}
+
+func TestAnotherPartialSegmentInTheArchiveDoesNotStopTheArchiver(t *testing.T) {
+	w := archiving(t, "a", "b").start(t)
+	w.cutOff("b")
+	w.write("a", 1)
+	w.Must(w.Node("a").Restart(t.Context()))
+	w.Give(standing, "a") // archives its longer part of the segment
+	w.awaitArchiver("a")
+	w.failOver()
+	w.await("b", "SELECT last_failed_wal LIKE '%.partial' FROM pg_stat_archiver")
 }

@@ -52,6 +52,16 @@ type facts struct {
 	// Sender is "host port" of the server that a standby streams from.
 	Sender      string
 	Tablespaces int
+	// Reloaded is when the server last read its configuration files.
+	Reloaded time.Time
+	// Expires is the end of the role's password, if that is less than two weeks ahead.
+	Expires string
+	// Lacks is the result of inspectStandby.
+	Lacks bool
+	// SeesFiles says that the role may run filesSQL. AsksPassphrase says that ssl_passphrase_command is set.
+	SeesFiles, AsksPassphrase bool
+	// ReadOnly has the databases that set default_transaction_read_only for all roles.
+	ReadOnly []string
 }
 
 type disk struct {
@@ -140,6 +150,10 @@ func checkPrivileges(f facts, config Config) fence.Check {
 		}
 		v.red(fmt.Sprintf("the role %s lacks %s", config.role(), strings.Join(names, ", ")), "run at the primary: "+strings.Join(f.Grants, "; "))
 	}
+	if f.Expires != "" {
+		v.yellow("the password of "+config.role()+" is valid only until "+f.Expires+", and no member opens or follows without a login",
+			"extend it with ALTER ROLE and VALID UNTIL at the primary")
+	}
 	if !f.HasTable {
 		v.red("the database "+config.database()+" has no table pentad.token", "run the setup SQL from docs/guides/connect/stores/postgres.md at the primary")
 	}
@@ -197,18 +211,6 @@ func checkSessions(f facts) fence.Check {
 		v.yellow(fmt.Sprintf("%d prepared transactions would move to the new primary with their locks", f.Prepared), "finish them now, or at the new primary")
 	}
 	return v.check(fence.CheckSessions, finding)
-}
-
-func checkRestart(f facts, errStart error) fence.Check {
-	var v verdict
-	if errStart != nil {
-		v.red("the server would not start after a fence: "+errStart.Error(), "correct the server's configuration files")
-	}
-	finding := "a restart would replay " + size(f.ToReplay) + " of WAL"
-	if f.Open && f.ToReplay > yellowReplay {
-		v.yellow(finding, "run CHECKPOINT at the primary before you approve a switchover")
-	}
-	return v.check(fence.CheckRestart, finding)
 }
 
 func checkLag(primary fence.Member, l lag) fence.Check {
@@ -281,6 +283,10 @@ func checkReplication(f facts, task fence.Task, want string) fence.Check {
 		v.red("synchronous_commit is "+level+", so a commit doesn't wait until a standby has it on disk", "set synchronous_commit = on")
 	case level == "off":
 		v.yellow("synchronous_commit is off, so a crash loses the last commits, and their number stays unknown", "set synchronous_commit = on")
+	}
+	if f.Lacks {
+		v.red("the member may lack writes that it has acknowledged, as after a restore, so a Disaster may lose them",
+			"let it catch up with the primary; if that is lost, put this member's newest data directory back, or expect the loss")
 	}
 	if len(f.Relaxed) > 0 && needed > 0 {
 		v.yellow(strings.Join(f.Relaxed, ", ")+" lower synchronous_commit, so their writes may be lost", "reset synchronous_commit for them")

@@ -200,7 +200,7 @@ func denied(err error) bool {
 func explain(err error) error {
 	switch state := sqlState(err); {
 	case strings.HasPrefix(state, "28") || state == "3D000":
-		return fmt.Errorf("%w: check role, passwordFile and database in the keeper's configuration, and the server's pg_hba.conf", err)
+		return fmt.Errorf("%w: check role, passwordFile and database in the keeper's configuration, the role's VALID UNTIL, and the server's pg_hba.conf", err)
 	case state == "42501" || state == "42P01" || state == "3F000":
 		return fmt.Errorf("%w: run the setup SQL from docs/guides/connect/stores/postgres.md at the primary", err)
 	}

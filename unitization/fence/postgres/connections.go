@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
@@ -48,8 +49,16 @@ func (d *Driver) withRoom(ctx context.Context, step fence.Step, member fence.Mem
 	})
 }
 
-func checkConnections(c connections, role string) fence.Check {
+func checkConnections(f facts, t trial, role string) fence.Check {
 	var v verdict
+	if t.readOnly {
+		v.red("default_transaction_read_only is on, so applications can't write while this member is the primary",
+			"remove it from this member's configuration, and reload: a standby refuses writes without it")
+	}
+	if len(f.ReadOnly) > 0 {
+		v.yellow("default_transaction_read_only is on for "+strings.Join(f.ReadOnly, ", "), "if applications should write, reset it with ALTER DATABASE or ALTER ROLE ALL")
+	}
+	c := f.Connections
 	// A copy needs two, and a driver one if applications have taken the rest.
 	if c.FreeSenders < 3 {
 		v.yellow(fmt.Sprintf("only %d of max_wal_senders are free, so a copy or a driver may find none", c.FreeSenders), "raise max_wal_senders at all members")

@@ -8,7 +8,8 @@ package postgres
 const SetupSQL = `CREATE ROLE pentad LOGIN REPLICATION IN ROLE pg_monitor, pg_checkpoint;
 GRANT ALTER SYSTEM ON PARAMETER primary_conninfo, synchronous_standby_names TO pentad;
 GRANT EXECUTE ON FUNCTION pg_promote, pg_reload_conf, pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
-  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) TO pentad;
+  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean), pg_hba_file_rules, pg_show_all_file_settings TO pentad;
+GRANT SELECT ON pg_hba_file_rules, pg_file_settings TO pentad;
 CREATE SCHEMA pentad;
 CREATE TABLE pentad.token (token numeric(20), timeline bigint, opened pg_lsn, PRIMARY KEY (token, timeline));
 GRANT USAGE ON SCHEMA pentad TO pentad;

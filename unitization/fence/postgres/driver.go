@@ -28,11 +28,15 @@ type Driver struct {
 	faults  faults
 
 	unlogged unloggedMeter
+	trials   trials
 	// repairs runs repairArchive. loaded is archiver.Loaded at the last reading of restore_command.
-	repairs background
-	loaded  atomic.Int64
+	repairs  background
+	loaded   atomic.Int64
+	readBack atomic.Pointer[readBack]
 	// fencing is set while Fence restarts an open primary.
 	fencing atomic.Bool
+	// chosen is the token of a Promote since the server's last start, or 0. Open then doesn't wait for other members, which may be lost.
+	chosen atomic.Uint64
 	// editing is held while postgresql.auto.conf changes, and tending while slots do. Inspect may change both beside a step.
 	editing, tending sync.Mutex
 
@@ -45,8 +49,6 @@ type Driver struct {
 	// tools is the major version of pg_rewind, once it is known.
 	tools string
 	lag   lagMeter
-	// startable is the last time at which Inspect found the files of the configuration valid.
-	startable time.Time
 	// admitted has the last time at which the member at an address accepted a replication connection.
 	admitted map[string]time.Time
 }

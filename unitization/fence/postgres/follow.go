@@ -159,7 +159,7 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 		return err
 	}
 	step.Doing("connect", from.Name)
-	if err := d.notes.change(func(n *notes) { n.Wrote, n.Replaced = false, false }); err != nil {
+	if err := d.notes.change(func(n *notes) { n.Wrote, n.Replaced, n.Timeline, n.Reached = false, false, 0, 0 }); err != nil {
 		return err
 	}
 	if !configured && step.Order.Token > 0 { // the server fetches no history file that it has, not even in place of a wrong one

@@ -77,13 +77,16 @@ type wal struct {
 	segmentSize lsn
 }
 
-// token returns the newest token.
-func (w *wal) token() uint64 {
+// lastOpening returns the newest row, or zero.
+func (w *wal) lastOpening() opening {
 	if len(w.openings) == 0 {
-		return 0
+		return opening{}
 	}
-	return w.openings[len(w.openings)-1].token
+	return w.openings[len(w.openings)-1]
 }
+
+// token returns the newest token.
+func (w *wal) token() uint64 { return w.lastOpening().token }
 
 func (w *wal) hasToken(token uint64) bool {
 	return slices.ContainsFunc(w.openings, func(o opening) bool { return o.token == token })
@@ -97,6 +100,14 @@ func (w *wal) endOf(i int) lsn {
 		return min(w.spans[i+1].begin, w.end)
 	}
 	return w.end
+}
+
+// endOn returns the end of the member's WAL on a timeline, or 0 if its history lacks that timeline.
+func (w *wal) endOn(timeline uint32) lsn {
+	if i := slices.IndexFunc(w.spans, func(s span) bool { return s.timeline == timeline }); i >= 0 {
+		return w.endOf(i)
+	}
+	return 0
 }
 
 func (w *wal) segmentStart(at lsn) lsn { return at - at%w.segmentSize }
@@ -181,8 +192,8 @@ func incomplete(own, source *wal, fork lsn, noted notes) string {
 		return "a backup has replaced the data directory before its WAL was compared with the new primary's"
 	case noted.overtaken(own):
 		return "the member has replayed WAL of a later primary before the two were compared"
-	case own.timeline() < noted.Timeline:
-		return fmt.Sprintf("the member has written on timeline %d, but its WAL ends on timeline %d, so its data directory is an older copy", noted.Timeline, own.timeline())
+	case noted.stale(own) != "":
+		return noted.stale(own)
 	// No standby gets more of a timeline than its primary has flushed.
 	case fork == own.end && last < len(source.spans) && own.spans[last] == source.spans[last] && source.endOf(last) > own.end:
 		return fmt.Sprintf("the member's WAL ends at %s, before WAL that the new primary has from it, so its data directory is an older copy", own.end)

@@ -22,9 +22,7 @@ const (
 	// inspectLimit limits the questions to the member's own server. The questions to other members take at most as long.
 	inspectLimit = 2 * time.Second
 	// admittedFor is how long Inspect trusts that another member accepts replication connections.
-	admittedFor = 5 * time.Minute
-	// startableFor is how long it trusts that the server's configuration files are valid.
-	startableFor = 10 * time.Second
+	admittedFor = 30 * time.Second
 )
 
 var majorVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
@@ -39,7 +37,7 @@ const factsSQL = `SELECT json_build_object(
 'ToReplay', ` + toReplay + `,
 'Settings', (SELECT json_object_agg(name, setting) FROM pg_settings WHERE name IN ('synchronous_standby_names', 'synchronous_commit',
 	'wal_log_hints', 'data_checksums', 'full_page_writes', 'wal_keep_size', 'max_wal_senders', 'recovery_min_apply_delay',
-	'promote_trigger_file', 'allow_alter_system', 'hot_standby_feedback', 'wal_level',
+	'promote_trigger_file', 'allow_alter_system', 'hot_standby_feedback', 'wal_level', 'hba_file',
 	'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction')),
 'Fixed', ARRAY(SELECT name FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names') AND source = 'command line'),
 'Relaxed', ARRAY(SELECT coalesce('role ' || rolname, 'database ' || datname) FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole
@@ -55,6 +53,13 @@ const factsSQL = `SELECT json_build_object(
 	UNION ALL SELECT format('GRANT USAGE ON SCHEMA pentad TO %I', current_user) FROM pg_namespace WHERE nspname = 'pentad' AND NOT has_schema_privilege(oid, 'USAGE')
 	UNION ALL SELECT format('GRANT %s ON pentad.token TO %I', p, current_user) FROM token, unnest('{SELECT,INSERT,UPDATE}'::text[]) p
 		WHERE NOT has_table_privilege(token.oid, p)),
+'Reloaded', pg_conf_load_time(),
+'Expires', (SELECT rolvaliduntil FROM pg_roles WHERE rolname = current_user AND rolvaliduntil < now() + interval '14 days'),
+'SeesFiles', has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')
+	AND has_table_privilege('pg_file_settings', 'SELECT') AND has_function_privilege('pg_show_all_file_settings()', 'EXECUTE'),
+'AsksPassphrase', (SELECT setting <> '' FROM pg_settings WHERE name = 'ssl_passphrase_command'),
+'ReadOnly', ARRAY(SELECT coalesce('the database ' || datname, 'all roles') FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase,
+	unnest(setconfig) s WHERE setrole = 0 AND s ~* '^default_transaction_read_only=(on|t|y|1)' LIMIT 5),
 'HasTable', EXISTS (SELECT FROM token),
 'Sessions', (SELECT count(*) FROM sessions),
 'Transactions', (SELECT count(xact_start) FROM sessions),
@@ -87,10 +92,14 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		return evidence
 	}
 	f.Raised, evidence.Settings = d.notes.read().Raised, agreed(f.Settings)
+	if f.Open {
+		d.noteReached(ctx)
+	}
+	tried := d.tryFiles(ctx, f)
 	tools, errTools := d.toolsVersion(ctx)
-	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f, d.wouldStart(ctx, f.Open)))
+	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f, tried, d.config.role()))
 	uses, errUnlogged := d.unlogged.measure(d.data)
-	add(checkConflicts(f), checkConnections(f.Connections, d.config.role()), checkUnlogged(f, uses, errUnlogged))
+	add(checkConflicts(f), checkConnections(f, tried, d.config.role()), checkUnlogged(f, uses, errUnlogged))
 	if task.Self == "" {
 		add(d.inspectSlots(ctx, task, f), d.inspectArchive(ctx, task, f.Open))
 		return evidence
@@ -108,12 +117,15 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 	peers.Go(func() { archive = d.inspectArchive(ctx, task, f.Open) })
 	peers.Go(func() { slots = d.inspectSlots(ctx, task, f) })
 	var behind lag
+	var lacks bool
 	if primary, named := task.Target(); named && !f.Open && task.Action() == fence.Follow {
+		peers.Go(func() { lacks = d.inspectStandby(ctx, primary) })
 		behind = d.measureLag(ctx, primary, f.Sender != "")
 		evidence.Lag, evidence.LagBytes = behind.age, behind.bytes
 		add(checkLag(primary, behind))
 	}
 	peers.Wait()
+	f.Lacks = lacks && task.Acknowledgements > 0
 	add(checkRole(f, task, behind.err == nil), checkReplication(f, task, d.standbyNames(task)), checkMembers(others, refusals), slots, archive)
 	return evidence
 }
@@ -123,27 +135,6 @@ func (d *Driver) facts(ctx context.Context) (f facts, err error) {
 	defer cancel()
 	err = d.ask(ctx, factsTables+factsSQL, &f)
 	return f, err
-}
-
-// wouldStart returns an error if a primary's configuration files have a mistake. The running server ignores it, but a fence restarts the server.
-func (d *Driver) wouldStart(ctx context.Context, open bool) error {
-	d.mu.Lock()
-	last := d.startable
-	d.mu.Unlock()
-	if !open || time.Since(last) < startableFor {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
-	defer cancel()
-	_, err := d.configured(ctx, "port")
-	if err == nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.startable = time.Now()
-	} else if ctx.Err() == nil { // after a timeout, the next call tries again
-		return errors.Unwrap(err)
-	}
-	return nil
 }
 
 // admits returns an error unless a member accepts replication connections from this one. A wrong pg_hba.conf would otherwise show only after

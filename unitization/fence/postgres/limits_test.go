@@ -104,10 +104,3 @@ func TestAMoveWorksWhenApplicationsHaveAllConnections(t *testing.T) {
 	w.Eventually("commit with the old primary as the standby", func(ctx context.Context) error { return client{app}.Write(ctx, 1) })
 	w.expectLoss("a", 0, "")
 }
-
-func TestAMistakeInThePrimarysConfigurationIsRed(t *testing.T) {
-	t.Parallel()
-	w := create(t, 0, "a").start(t)
-	w.configure(t, "work_memory = 1MB")
-	w.expectCheck(w.Task("a", standing), "restart", fence.Red, "would not start", "work_memory")
-}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/unitization/fence"
 )
 
 // notes is what the driver must remember about its member. It lies outside the data folder, so no copy includes it.
@@ -23,6 +24,8 @@ type notes struct {
 	Opened promotion `json:"opened,omitzero"`
 	// Timeline is the last timeline that the member has begun.
 	Timeline uint32 `json:"timeline,omitempty"`
+	// Reached is a place up to which the member has flushed that timeline.
+	Reached lsn `json:"reached,string,omitempty"`
 	// Ending says whether the WAL was flushed when the member stopped writing after that promotion. It is empty until that is known.
 	Ending string `json:"ending,omitempty"`
 	// Damaged says that a rewind or a copy has begun to change the data folder, and has not ended. Only a new copy repairs that.
@@ -39,6 +42,9 @@ type notes struct {
 	FromBackup bool `json:"fromBackup,omitempty"`
 	// Replaced says that this backup has replaced the data of a former primary, and that the unknown loss is not reported yet.
 	Replaced bool `json:"replaced,omitempty"`
+	// Had is a position that the member has had as a standby. Refilled says that a backup has replaced its data, so it may have had any.
+	Had      fence.Position `json:"had,omitzero"`
+	Refilled bool           `json:"refilled,omitempty"`
 	// Primary is the last primary that the member knows of.
 	Primary tenure `json:"primary,omitzero"`
 	// Unverified is the place before which the archive may lack segments, or 0. Offering is set while the driver handles the last of them.

@@ -26,6 +26,7 @@ var errDamaged = errors.New("a rewind or a copy of the data folder has not ended
 
 // Prepare implements fence.Database. The Launch has its signals even if there is an error.
 func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
+	d.chosen.Store(0)
 	args := d.arguments()
 	err := d.prepare(ctx)
 	if err == nil {
@@ -80,6 +81,7 @@ func (d *Driver) prepare(ctx context.Context) error {
 		n.Wrote = n.Wrote || wrote
 		if backup && !n.Rebuilt {
 			n.FromBackup, n.Replaced, n.Wrote = true, n.Replaced || n.Wrote, false
+			n.Refilled = n.Primary != tenure{}
 		}
 	})
 	if err == nil && wrote { // a primary may have an old primary_conninfo, and must not copy from there
@@ -185,11 +187,11 @@ func (d *Driver) checkCommand(ctx context.Context) error {
 	return nil
 }
 
-// configured returns the value that a parameter would have under the operator's command. It starts no server.
-func (d *Driver) configured(ctx context.Context, name string) (string, error) {
+// configured returns the value that a parameter would have under the operator's command with further arguments. It starts no server.
+func (d *Driver) configured(ctx context.Context, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, d.site.Command[0], slices.Concat(d.site.Command[1:], []string{"-C", name})...)
+	cmd := exec.CommandContext(ctx, d.site.Command[0], slices.Concat(d.site.Command[1:], args, []string{"-C", name})...)
 	var value string
 	if err := run(cmd, nil, func(line string) { value = line }, nil); err != nil {
 		return "", fmt.Errorf("the server's command must be the program postgres with a working configuration: %w", err)

@@ -25,6 +25,9 @@ var (
 // rejoin replaces the data of a member that can't stream from the source. It reports the lost transactions first.
 func (d *Driver) rejoin(ctx context.Context, step fence.Step, own, source *survey, r relation, approve approval) error {
 	name := source.member.Name
+	if own.diverged && !source.open && opens(step.Order) && own.token() == step.Order.Token && compareWritten(&source.wal, &own.wal) < 0 {
+		return fmt.Errorf("the primary %s is closed, and lacks writes that this member has from it: keep this member's data, and read the check order of %[1]s", name)
+	}
 	why := fmt.Sprintf("this member has %s of WAL from %s on that %s lacks", size(uint64(own.end-r.fork)), r.fork, name)
 	if !own.diverged {
 		why = fmt.Sprintf("%s no longer has the WAL from %s on, because its wal_keep_size is too small", name, own.end)

@@ -23,6 +23,8 @@ const (
 const (
 	// reloadLimit is how long the server may take to apply a setting.
 	reloadLimit = 10 * time.Second
+	// receiverLimit is how long a WAL receiver may take to end.
+	receiverLimit = 5 * time.Second
 	// snapshotLimit is how long an old primary may refuse connections after it has replayed its WAL.
 	snapshotLimit = 2 * time.Second
 )
@@ -201,7 +203,7 @@ func (d *Driver) detach(ctx context.Context, step fence.Step) error {
 	began, restoring := time.Now(), true
 	var (
 		event              string
-		receives           bool
+		receiver           int
 		received, replayed lsn
 		restsAt            lsn
 		restsSince         time.Time
@@ -210,23 +212,27 @@ func (d *Driver) detach(ctx context.Context, step fence.Step) error {
 		var open, paused bool
 		err := d.ask(ctx, `SELECT NOT pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END,
 			coalesce(max(wait_event) FILTER (WHERE backend_type = 'startup'), ''),
-			count(*) FILTER (WHERE backend_type = 'walreceiver') > 0, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn() FROM pg_stat_activity`,
-			&open, &paused, &event, &receives, &received, &replayed)
+			coalesce(max(pid) FILTER (WHERE backend_type = 'walreceiver'), 0), pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn() FROM pg_stat_activity`,
+			&open, &paused, &event, &receiver, &received, &replayed)
 		restoring = restoring && event == "RestoreCommand"
 		switch {
 		case err != nil:
 			return false, err
 		case open:
 			return false, errors.New("the server was promoted while the step ran")
-		case restoring && time.Since(began) > probeLimit:
-			d.site.Log.Warn("restore_command hangs, so the driver restarts the standby")
+		case restoring && time.Since(began) > probeLimit, receiver != 0 && time.Since(began) > receiverLimit:
+			d.site.Log.Warn("restore_command or the WAL receiver hangs, so the driver restarts the standby", "wait", event)
 			if err := d.stop(ctx, syscall.SIGQUIT); err != nil {
 				return false, err
 			}
 			restoring = false
 			return false, d.shut(ctx, step)
+		// The startup process ends the receiver only when it next waits for streamed WAL. It may never end one that idles at the end of a timeline.
+		case receiver != 0 && time.Since(began) > 3*retryInterval && d.data.usedBy(receiver):
+			_ = syscall.Kill(receiver, syscall.SIGTERM) // it may have ended
+			return false, d.unblock(ctx, step)
 		// Without a source, the startup process rests in this event. Version 17 changed the case of some names.
-		case receives || paused || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):
+		case receiver != 0 || paused || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):
 			return false, d.unblock(ctx, step)
 		case restsSince.IsZero() || replayed != restsAt:
 			restsAt, restsSince = replayed, time.Now()

@@ -177,6 +177,10 @@ func (d *Driver) tendSlots(ctx context.Context, task fence.Task, source *slots) 
 	case own.Open && own.Syncs:
 		return d.tendPrimary(ctx, task, own)
 	case !own.Open && source != nil && source.Open && source.Token == token:
+		// A reload has turned the synchronization on since the member began to follow.
+		if s, found := source.find(slotName(task.Self)); found && own.Syncs && own.Primary == "" {
+			return d.setInFile(ctx, primarySlot, s.Name)
+		}
 		return d.tendStandby(ctx, own, *source)
 	}
 	return nil

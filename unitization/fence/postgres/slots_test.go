@@ -57,3 +57,19 @@ func TestFailoverSlotsSurviveSwitchovers(t *testing.T) {
 	w.Give(order)
 	w.expectCheck(w.Task("a", order), fence.CheckSlots, fence.Green)
 }
+
+func TestAStandbyTakesItsSlotWhenAReloadTurnsSynchronizationOn(t *testing.T) {
+	t.Parallel()
+	g := create(t, 0, "a", "b").configure(t, "wal_level = logical\nhot_standby_feedback = on")
+	if g.version(t) < 17 {
+		return // these versions have no such parameter
+	}
+	w := g.start(t)
+	w.Move(10, "b")
+	for _, name := range []string{"b", "a"} {
+		w.alter(name, "sync_replication_slots = on")
+		w.await(name, "SELECT current_setting('sync_replication_slots')::bool")
+		w.expectCheck(w.Task(name, opened("b", 10)), fence.CheckSlots, fence.Green)
+	}
+	w.await("b", "SELECT active FROM pg_replication_slots WHERE slot_name = 'pentad_a'")
+}

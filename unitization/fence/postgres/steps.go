@@ -22,6 +22,9 @@ const (
 // toReplay is the WAL that a restart would replay, as an SQL expression.
 const toReplay = `greatest(` + endOfLog + ` - (SELECT redo_lsn FROM pg_control_checkpoint()), 0)::bigint`
 
+// writtenTimeline is the timeline of an open server, as an SQL expression.
+const writtenTimeline = `('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint`
+
 // Fence implements fence.Database.
 func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 	d.data.releaseReserve()
@@ -155,6 +158,7 @@ func (d *Driver) settle(ctx context.Context, step fence.Step, primary fence.Memb
 func (d *Driver) Promote(ctx context.Context, step fence.Step) (err error) {
 	if step.Action() == fence.Promote {
 		err = d.shut(ctx, step)
+		d.chosen.Store(step.Order.Token)
 	} else {
 		_, err = d.start(ctx, step)
 	}
@@ -203,6 +207,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 		return err
 	}
 	if !open {
+		if err := d.refuseStale(ctx, step); err != nil {
+			return err
+		}
 		if err := d.takeOverArchive(ctx, step); err != nil {
 			return err
 		}
@@ -214,6 +221,7 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	lock, _ := d.data.lockFile()
 	err = d.notes.change(func(n *notes) {
 		n.Wrote, n.Replaced, n.Ending = true, false, ""
+		n.Had, n.Refilled = fence.Position{}, false
 		n.Opened, n.Primary = promotion{step.Order.Token, pid, lock.started, process.BootID()}, tenure{step.Self, step.Order.Token}
 	})
 	if err != nil {
@@ -263,11 +271,13 @@ func (d *Driver) promote(ctx context.Context) error {
 func (d *Driver) writeToken(ctx context.Context, step fence.Step) error {
 	token := step.Order.Token
 	var timeline uint32
-	if err := d.ask(ctx, `SELECT ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint`, &timeline); err != nil {
+	if err := d.ask(ctx, `SELECT `+writtenTimeline, &timeline); err != nil {
 		return err
 	}
-	if err := d.notes.change(func(n *notes) { n.Timeline = timeline }); err != nil {
-		return err
+	if d.notes.read().Timeline != timeline {
+		if err := d.notes.change(func(n *notes) { n.Timeline, n.Reached = timeline, 0 }); err != nil {
+			return err
+		}
 	}
 	var confirmed bool
 	err := d.ask(ctx, fmt.Sprintf(`SELECT count(opened) > 0 FROM pentad.token WHERE token = %d AND timeline = %d`, token, timeline), &confirmed)
