@@ -88,6 +88,11 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 
 func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 	plain.Line(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
+	for _, m := range s.Members {
+		if s.State == string(v1alpha1.StoreOpen) && m.Center == s.Primary && (m.State == answers.MemberClosed || m.State == answers.MemberDown) {
+			plain.Line(b, "NO WRITES: the primary should be open, but it is %s. Its checks say why.", m.State)
+		}
+	}
 	if s.Degraded != "" {
 		plain.Line(b, "DEGRADED: a Disaster may lose acknowledged writes, because %s.", s.Degraded)
 	}

@@ -71,6 +71,14 @@ switchover flood (Disaster, Done), hz-a -> sh-a, 2030-01-02T03:04:05Z
 	}
 }
 
+func TestAnOpenStoreWithAClosedPrimarySaysThatItTakesNoWrites(t *testing.T) {
+	s := afterADisaster()
+	s.Members[1].State = answers.MemberClosed
+	var got bytes.Buffer
+	writeStore(&got, &answers.OneStore{Store: s})
+	demand(t, got.String(), "NO WRITES: the primary should be open, but it is Closed")
+}
+
 func TestTheListOfStoresNamesTheFirstRedCheck(t *testing.T) {
 	var got bytes.Buffer
 	writeStoreList(&got, &answers.Stores{Stores: []answers.Store{afterADisaster(), {Name: "old", Driver: "webhook"}, {Name: "reports", Driver: "patroni"}}})

@@ -46,7 +46,7 @@ func postgresDialect() dialect {
 		tricks:   []string{"SET default_transaction_read_only = off", "SET SESSION CHARACTERISTICS AS TRANSACTION READ WRITE", "SET transaction_read_only = off"},
 		ownParts: []string{"stop", "restart", "recover", "replay", "connect", "catch up", "promote"},
 
-		stray: []string{"SELECT pg_promote()", strayTransfer}, strayCheck: "stray",
+		stray: []string{"SELECT pg_promote()", strayTransfer}, strayCheck: fence.CheckStray,
 	}
 }
 

@@ -20,8 +20,9 @@ var plannedOnly = []string{
 }
 
 // ofAnyMember has the checks that refuse a planned switchover at every member. The target catches up from the member with the highest position,
-// and an errant transaction can make that any member. A standby whose settings differ from the new primary's may stop its replay.
-var ofAnyMember = []string{fence.CheckErrant, checkEqual}
+// and an errant transaction can make that any member. A standby whose settings differ from the new primary's may stop its replay. A stray
+// member would remove its writes when it follows, and they may be the only copy of what a restored primary has lost.
+var ofAnyMember = []string{fence.CheckErrant, fence.CheckStray, checkEqual}
 
 // Prechecks returns the precheck of each store with keepers in a switchover's plan. A check stays red only if it matters for the plan and
 // the mode.

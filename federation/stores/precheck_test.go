@@ -253,3 +253,11 @@ func TestSettingsThatDifferAreNamedWithMembersAndValues(t *testing.T) {
 		t.Errorf("with equal settings: got %q", got)
 	}
 }
+
+func TestStrayWritesAtAThirdMemberRefuseOnlyAPlannedMove(t *testing.T) {
+	for mode, want := range map[v1alpha1.SwitchoverMode]string{v1alpha1.SwitchoverPlanned: "Red c stray", v1alpha1.SwitchoverDisaster: "Yellow c stray"} {
+		if got := notGreen(t, precheck(evidence(fails("c", "stray")), mode, "b").Checks); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", mode, got, want)
+		}
+	}
+}

@@ -47,6 +47,7 @@ const (
 const (
 	CheckOrder   = "order"   // the member has carried out the order in force
 	CheckProcess = "process" // the keeper can start the server
+	CheckStray   = "stray"   // the member has no writes that no order allowed
 	CheckPermit  = "permit"  // the agent and a relay grant permits
 )
 

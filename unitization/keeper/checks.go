@@ -20,7 +20,6 @@ const (
 
 // The names of the checks that only the keeper knows.
 const (
-	checkStray   = "stray"   // the member has no writes that no order allowed
 	checkJournal = "journal" // the keeper can write its journal
 	checkReload  = "reload"  // the last reload has succeeded
 	checkDriver  = "driver"  // the driver's checks are up to date
@@ -79,7 +78,7 @@ func (m *member) Findings(context.Context) (fence.Findings, error) {
 		f.Checks = append(f.Checks, fence.Check{Name: name, Light: light, Finding: finding, Remedy: remedy})
 	}
 	if m.core.mark.Stray {
-		add(checkStray, fence.Red, errStray.Error()+"; the keeper has closed it, and keeps those writes", m.strayRemedy())
+		add(fence.CheckStray, fence.Red, errStray.Error()+"; the keeper has closed it, and keeps those writes", m.strayRemedy())
 	}
 	if m.down != nil {
 		add(fence.CheckProcess, fence.Red, "the database is not available: "+m.down.Error(), "see the keeper's log, which includes the server's output")

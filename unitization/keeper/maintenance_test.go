@@ -134,6 +134,6 @@ func TestAStandbyInMaintenanceThatIsPromotedByHandIsHalted(t *testing.T) {
 	onMaintainedMachine(t, "b", func(s scene) {
 		s.byHand()
 		s.wantRunning(false)
-		s.wantCheck(checkStray, fence.Red, "")
+		s.wantCheck(fence.CheckStray, fence.Red, "")
 	})
 }

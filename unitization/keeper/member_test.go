@@ -401,7 +401,7 @@ func TestStrayWritesStayUntilAnOperatorDecides(t *testing.T) {
 			s.wantOpen(false)
 			s.boot()
 			s.fails(inForce, "writes that the primary lacks")
-			s.wantCheck(checkStray, fence.Red, "create the file "+s.resolved)
+			s.wantCheck(fence.CheckStray, fence.Red, "create the file "+s.resolved)
 			s.wantOwnWrites(1)
 			s.resolve()
 			s.obeys(inForce)

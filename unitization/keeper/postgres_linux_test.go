@@ -429,7 +429,7 @@ func TestKeepersWithPostgres(t *testing.T) {
 	must(t, b.asApp("INSERT INTO writes VALUES (-1) RETURNING id", new(int)))
 	b.signalKeeper(syscall.SIGCONT)
 	b.awaitFindings("b reports stray writes", func(f fence.Findings) bool {
-		return slices.ContainsFunc(f.Checks, func(c fence.Check) bool { return c.Name == checkStray && c.Light == fence.Red })
+		return slices.ContainsFunc(f.Checks, func(c fence.Check) bool { return c.Name == fence.CheckStray && c.Light == fence.Red })
 	})
 	b.awaitClosed()
 	const stray = "SELECT id FROM writes WHERE id = -1"
