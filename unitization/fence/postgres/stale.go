@@ -70,7 +70,8 @@ func compareWritten(a, b *wal) int {
 // switchover's target, because the switchover has decided which data counts.
 func (d *Driver) refuseStale(ctx context.Context, step fence.Step) error {
 	noted, token := d.notes.read(), step.Order.Token
-	wasPrimary, chosen := noted.Wrote || noted.Replaced, token > 0 && d.chosen.Load() == token
+	// A switchover's Open has a higher token than its Promote, so any Promote since the last opening counts.
+	wasPrimary, chosen := noted.Wrote || noted.Replaced, d.chosen.Load() > noted.Opened.Token
 	if chosen && !wasPrimary {
 		return nil
 	}

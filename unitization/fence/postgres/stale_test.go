@@ -101,6 +101,18 @@ func TestAPrimaryOpensAloneAfterARestartOrAsTheTargetOfADisaster(t *testing.T) {
 }
 
 // The test follows docs/guides/connect/stores/postgres-backups.md.
+func TestAPromotedMemberOpensUnderALaterTokenWithoutAskingTheOthers(t *testing.T) {
+	t.Parallel()
+	w := create(t, 0, "a", "b").start(t)
+	w.halt("a")
+	w.Fence(10, "b")
+	w.Give(fence.Order{Action: fence.Promote, Member: "b", Token: 11, Step: 2}, "b")
+	w.Give(opened("b", 12), "b")
+	if parts := w.Node("b").Parts(); slices.ContainsFunc(parts, func(p fence.Part) bool { return p.Action == fence.Open && p.Name == "compare" }) {
+		t.Errorf("Open has waited for the lost primary: %v", parts)
+	}
+}
+
 func TestAStoreGoesBackInTimeOnPurpose(t *testing.T) {
 	t.Parallel()
 	w := createWith(t, local.Options{Members: []string{"b", "a"}, Acknowledgements: 1, Archive: true}).start(t)
