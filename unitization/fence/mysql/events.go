@@ -86,7 +86,7 @@ func (d *Driver) askSchedule(ctx context.Context, m fence.Member) (schedule, err
 	return s.schedule(ctx)
 }
 
-// learnEvents returns the member's schedule and that of the primary which it follows, and notes the statuses. The primary's is empty if
+// learnEvents returns the schedules of the member and its primary, and notes the statuses. The primary's schedule is empty if
 // the member has no events, or if follows is nil or doesn't answer.
 func (d *Driver) learnEvents(ctx context.Context, s *session, follows *fence.Member) (own, primary schedule, err error) {
 	if own, err = s.schedule(ctx); err != nil || follows == nil || len(own.events) == 0 {
