@@ -63,6 +63,8 @@ const (
 	ClusterUndeclared = "ClusterUndeclared"
 	// NotAllowed: a cluster publishes what spec.allow of its Cluster object lacks, so it is not used.
 	NotAllowed = "NotAllowed"
+	// AmbiguousAddress: pods of another cluster may have the addresses of some endpoints, so callers elsewhere don't use them.
+	AmbiguousAddress = "AmbiguousAddress"
 	// SourceFailed: an agent can't read a registry, so endpoints may be out of date.
 	SourceFailed = "SourceFailed"
 	// RecordRefused: what a cluster says of the service can't be read, so its last readable state is used.

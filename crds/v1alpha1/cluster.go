@@ -88,6 +88,7 @@ type ClusterStatus struct {
 	// conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first
 	// failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first
 	// published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks.
+	// It has AddressesUnique after its pod ranges first overlapped those of another cluster.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -127,8 +128,10 @@ var clusterKind = &description[*Cluster, ClusterSpec, ClusterStatus]{
 		return field.ErrorList{field.Invalid(field.NewPath("status", "region"), got.Region,
 			"must be "+strconv.Quote(want.Region)+", the region of spec.center: status is written by Pentad alone")}
 	},
-	Ready:    clusterReady,
-	Reported: []string{ConditionConnected, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll},
+	Ready: clusterReady,
+	Reported: []string{
+		ConditionConnected, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll, ConditionAddressesUnique,
+	},
 
 	Feed: toAgentsAndRelays,
 
@@ -303,6 +306,8 @@ func clusterReady(cluster *Cluster) readiness {
 		return notReady(connected.Reason, connected.Message)
 	case meta.IsStatusConditionFalse(cluster.Status.Conditions, ConditionSourcesRead):
 		return notReady(ReasonSourceFailed, "its endpoints stay as they were last read: see the condition SourcesRead")
+	case meta.IsStatusConditionFalse(cluster.Status.Conditions, ConditionAddressesUnique):
+		return notReady(ReasonPodRangesOverlap, "some callers can't use its endpoints: see the condition AddressesUnique")
 	}
 	return ready("Heard", "its agent is heard of, and its endpoints are in the catalog")
 }

@@ -102,6 +102,18 @@ const (
 	ReasonAllAllowed = "AllAllowed"
 )
 
+// ConditionAddressesUnique is the type of a Cluster's condition that is False while its pod ranges overlap those of another cluster in its
+// network. The condition exists from the first overlap on, and needs level 5.
+const ConditionAddressesUnique = "AddressesUnique"
+
+// Reasons of ConditionAddressesUnique.
+const (
+	// ReasonPodRangesOverlap: the message names the clusters and the ranges.
+	ReasonPodRangesOverlap = "PodRangesOverlap"
+	// ReasonNoOverlap: the ranges don't overlap any more.
+	ReasonNoOverlap = "NoOverlap"
+)
+
 // ConditionReachedByAll is the type of a Cluster's condition that is False while clusters in other networks don't use its endpoints.
 const ConditionReachedByAll = "ReachedByAll"
 

@@ -22,6 +22,12 @@ func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 	if level >= DetailsLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(LabelLane)) {
 		return trim(kind, value, func(s *modelpb.EndpointSlice) bool { hideLanes(s); return true })
 	}
+	if level < PodRangesLevel && value != nil {
+		var err error
+		if value, err = trimKubernetes(kind, value); err != nil {
+			return nil, err
+		}
+	}
 	if level >= DetailsLevel || value == nil {
 		return value, nil
 	}

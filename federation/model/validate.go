@@ -150,7 +150,7 @@ func ValidateSourceReport(r *modelpb.SourceReport) field.ErrorList {
 	if _, known := modelpb.SourceState_name[int32(r.GetState())]; !known {
 		errs = append(errs, field.NotSupported(field.NewPath("state"), r.GetState().String(), sourceStates))
 	}
-	return errs
+	return append(errs, validatePodRanges(field.NewPath("pod_ranges"), r.GetPodRanges())...)
 }
 
 var sourceStates = []string{"SOURCE_STATE_WAITING", "SOURCE_STATE_READ", "SOURCE_STATE_REFUSED", "SOURCE_STATE_LOST"}

@@ -4824,7 +4824,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterStatus(ref common.ReferenceCal
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks.",
+							Description: "conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks. It has AddressesUnique after its pod ranges first overlapped those of another cluster.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

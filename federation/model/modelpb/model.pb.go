@@ -584,8 +584,10 @@ type ServiceDetails struct {
 	// traffic_distribution is the preference that Kubernetes calls so, like PreferSameZone. Empty: none.
 	TrafficDistribution string `protobuf:"bytes,7,opt,name=traffic_distribution,json=trafficDistribution,proto3" json:"traffic_distribution,omitempty"`
 	// labels and annotations are those that the cluster exports.
-	Labels        map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Annotations   map[string]string `protobuf:"bytes,9,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Labels      map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Annotations map[string]string `protobuf:"bytes,9,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// port_is_named says that the only port really has a name like tcp-80. Agents give such names to ports without one. Level 5.
+	PortIsNamed   bool `protobuf:"varint,10,opt,name=port_is_named,json=portIsNamed,proto3" json:"port_is_named,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -681,6 +683,13 @@ func (x *ServiceDetails) GetAnnotations() map[string]string {
 		return x.Annotations
 	}
 	return nil
+}
+
+func (x *ServiceDetails) GetPortIsNamed() bool {
+	if x != nil {
+		return x.PortIsNamed
+	}
+	return false
 }
 
 // Port is a port of a service.
@@ -1020,7 +1029,10 @@ type SourceReport struct {
 	Services  uint32 `protobuf:"varint,3,opt,name=services,proto3" json:"services,omitempty"`
 	Endpoints uint32 `protobuf:"varint,4,opt,name=endpoints,proto3" json:"endpoints,omitempty"`
 	// state is for programs what error is for people. Level 4.
-	State         SourceState `protobuf:"varint,5,opt,name=state,proto3,enum=pentad.model.v1.SourceState" json:"state,omitempty"`
+	State SourceState `protobuf:"varint,5,opt,name=state,proto3,enum=pentad.model.v1.SourceState" json:"state,omitempty"`
+	// pod_ranges are the address ranges of a Kubernetes cluster's pods, like 10.1.0.0/16. A report with them is in the source's own feed,
+	// which relays read, and says nothing else. Level 5.
+	PodRanges     []string `protobuf:"bytes,10,rep,name=pod_ranges,json=podRanges,proto3" json:"pod_ranges,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1088,6 +1100,13 @@ func (x *SourceReport) GetState() SourceState {
 		return x.State
 	}
 	return SourceState_SOURCE_STATE_UNSPECIFIED
+}
+
+func (x *SourceReport) GetPodRanges() []string {
+	if x != nil {
+		return x.PodRanges
+	}
+	return nil
 }
 
 // Agent says which agent writes a cluster's feeds: record kind "Agent", key "agent", in the cluster's feed "<cluster>/reports".
@@ -1874,7 +1893,7 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05ports\x18\x02 \x03(\v2\x15.pentad.model.v1.PortR\x05ports\x12&\n" +
 	"\x0fcreated_unix_ms\x18\x03 \x01(\x03R\rcreatedUnixMs\x129\n" +
-	"\adetails\x18\x04 \x01(\v2\x1f.pentad.model.v1.ServiceDetailsR\adetails\"\xf5\x04\n" +
+	"\adetails\x18\x04 \x01(\v2\x1f.pentad.model.v1.ServiceDetailsR\adetails\"\x99\x05\n" +
 	"\x0eServiceDetails\x12\x1f\n" +
 	"\vnative_name\x18\x01 \x01(\tR\n" +
 	"nativeName\x12\x18\n" +
@@ -1886,7 +1905,9 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x17internal_traffic_policy\x18\x06 \x01(\x0e2&.pentad.model.v1.InternalTrafficPolicyR\x15internalTrafficPolicy\x121\n" +
 	"\x14traffic_distribution\x18\a \x01(\tR\x13trafficDistribution\x12C\n" +
 	"\x06labels\x18\b \x03(\v2+.pentad.model.v1.ServiceDetails.LabelsEntryR\x06labels\x12R\n" +
-	"\vannotations\x18\t \x03(\v20.pentad.model.v1.ServiceDetails.AnnotationsEntryR\vannotations\x1a9\n" +
+	"\vannotations\x18\t \x03(\v20.pentad.model.v1.ServiceDetails.AnnotationsEntryR\vannotations\x12\"\n" +
+	"\rport_is_named\x18\n" +
+	" \x01(\bR\vportIsNamed\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -1920,13 +1941,16 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x06labels\x18\x04 \x03(\v2,.pentad.model.v1.EndpointDetails.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaa\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc9\x01\n" +
 	"\fSourceReport\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
 	"\bservices\x18\x03 \x01(\rR\bservices\x12\x1c\n" +
 	"\tendpoints\x18\x04 \x01(\rR\tendpoints\x122\n" +
-	"\x05state\x18\x05 \x01(\x0e2\x1c.pentad.model.v1.SourceStateR\x05state\"\x8e\x01\n" +
+	"\x05state\x18\x05 \x01(\x0e2\x1c.pentad.model.v1.SourceStateR\x05state\x12\x1d\n" +
+	"\n" +
+	"pod_ranges\x18\n" +
+	" \x03(\tR\tpodRanges\"\x8e\x01\n" +
 	"\x05Agent\x12\"\n" +
 	"\finstallation\x18\x01 \x01(\tR\finstallation\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12 \n" +
