@@ -28,6 +28,8 @@ type Registry struct {
 const (
 	// RegistrySynced: it works.
 	RegistrySynced = "Synced"
+	// RegistryEmpty: the registry answers, but nothing is imported or exported. The error says what matches nothing.
+	RegistryEmpty = "Empty"
 	// RegistryWaiting: the agent has just begun, or doesn't have this generation of the Registry yet.
 	RegistryWaiting = "Waiting"
 	// RegistrySilent: the agent isn't heard. The counts are its last ones.

@@ -48,6 +48,11 @@ var lateFields = map[string][]lateField{
 		{5, "spec.withoutStandby", func(o Object) bool { return len(o.(*Switchover).Spec.WithoutStandby) > 0 }},
 		{4, "spec.dryRun", func(o Object) bool { return o.(*Switchover).Spec.DryRun }},
 	},
+	KindRegistry: {
+		{5, "spec.import.resolveHostNames", func(o Object) bool { i := o.(*Registry).Spec.Import; return i != nil && i.ResolveHostNames }},
+		{5, "spec.consul.tags", func(o Object) bool { c := o.(*Registry).Spec.Consul; return c != nil && c.Tags }},
+		{5, "spec.redis.sentinelPrimary", func(o Object) bool { r := o.(*Registry).Spec.Redis; return r != nil && r.SentinelPrimary != "" }},
+	},
 	KindCluster: {
 		{4, "spec.type: Kubernetes", func(o Object) bool { return o.(*Cluster).Spec.Type == ClusterKubernetes }},
 		{4, "spec.allow", func(o Object) bool { return o.(*Cluster).Spec.Allow != nil }},

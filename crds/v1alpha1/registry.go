@@ -129,6 +129,10 @@ type RegistryImport struct {
 	// healthChecks makes agents connect to each instance regularly. Some registries keep dead instances for a long time.
 	// +optional
 	HealthChecks bool `json:"healthChecks,omitempty"`
+	// resolveHostNames makes agents look up instances that are registered with a host name. Each address becomes an endpoint. Otherwise such
+	// instances are left out.
+	// +optional
+	ResolveHostNames bool `json:"resolveHostNames,omitempty"`
 }
 
 // RegistryCluster says which instances run in a cluster. An instance must meet all conditions. With several clusters, each needs a condition.

@@ -11,6 +11,10 @@ type ConsulRegistry struct {
 	// datacenter is the datacenter to read and write. The default is the datacenter of the Consul agent that answers.
 	// +optional
 	Datacenter string `json:"datacenter,omitempty"`
+	// tags adds the tags of an instance to its metadata, for import.labels and import.clusters. The tag version=v2 has the key version. The
+	// tag canary has the key canary and the value true.
+	// +optional
+	Tags bool `json:"tags,omitempty"`
 }
 
 // consulDatacenter matches the names that Consul gives to datacenters.

@@ -19,6 +19,10 @@ type RedisRegistry struct {
 	// custom describes the layout of a home-made registry. Such a registry can only be imported.
 	// +optional
 	Custom *RedisCustom `json:"custom,omitempty"`
+	// sentinelPrimary is the name under which Redis Sentinel monitors the primary, such as mymaster. If it is set, spec.addresses are
+	// the Sentinels.
+	// +optional
+	SentinelPrimary string `json:"sentinelPrimary,omitempty"`
 }
 
 // RedisDubbo describes Dubbo's layout: a hash of provider URLs for each interface.
@@ -165,6 +169,9 @@ func (r *RedisRegistry) validate(path *field.Path, spec *RegistrySpec) field.Err
 	var errs field.ErrorList
 	if r.Database < 0 {
 		errs = append(errs, field.Invalid(path.Child("database"), r.Database, "must not be negative"))
+	}
+	if name := r.SentinelPrimary; len(name) > maxRedisText || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		errs = append(errs, field.Invalid(path.Child("sentinelPrimary"), name, "must have at most 256 printable ASCII characters, and no spaces"))
 	}
 	full := r.WithDefaults()
 	if r.IsDubbo() {

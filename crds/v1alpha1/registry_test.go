@@ -122,3 +122,22 @@ func TestARegistryIsReadyWhenAllItsDirectionsWork(t *testing.T) {
 		}
 	}
 }
+
+func TestTagsHostNamesAndSentinelNeedLevel5(t *testing.T) {
+	sentinel := func(name string) func(*RegistrySpec) {
+		return func(s *RegistrySpec) {
+			s.Type, s.Consul, s.Redis = RegistryRedis, nil, &RedisRegistry{SentinelPrimary: name}
+		}
+	}
+	for want, edit := range map[string]func(*RegistrySpec){
+		"spec.import.resolveHostNames": func(s *RegistrySpec) { s.Import.ResolveHostNames = true },
+		"spec.consul.tags":             func(s *RegistrySpec) { s.Consul = &ConsulRegistry{Tags: true} },
+		"spec.redis.sentinelPrimary":   sentinel("mymaster"),
+	} {
+		expect(t, Validate(oldConsul(edit)))
+		if level, got := LevelOf(oldConsul(edit)); level != 5 || got != want {
+			t.Errorf("got level %d for %q, want 5 for %q", level, got, want)
+		}
+	}
+	expect(t, Validate(oldConsul(sentinel("my master"))), mistake{"spec.redis.sentinelPrimary", "my master", "no spaces"})
+}

@@ -32,6 +32,7 @@
 //   - Switchover.spec: stores and withoutStandby. Store.status: degraded and withoutStandby. The command Resync. The hash of a Disaster's
 //     plan covers its mode, acceptDataLoss, oldPrimaries and supersedes.
 //   - The feeds of clusters: pod ranges, and whether a single port is named. Cluster.status: the condition AddressesUnique.
+//   - Registry.spec: import.resolveHostNames, consul.tags and redis.sentinelPrimary.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

@@ -4906,6 +4906,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_ConsulRegistry(ref common.ReferenceCa
 							Format:      "",
 						},
 					},
+					"tags": {
+						SchemaProps: spec.SchemaProps{
+							Description: "tags adds the tags of an instance to its metadata, for import.labels and import.clusters. The tag version=v2 has the key version. The tag canary has the key canary and the value true.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
@@ -6531,6 +6538,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_RedisRegistry(ref common.ReferenceCal
 							Ref:         ref(v1alpha1.RedisCustom{}.OpenAPIModelName()),
 						},
 					},
+					"sentinelPrimary": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sentinelPrimary is the name under which Redis Sentinel monitors the primary, such as mymaster. If it is set, spec.addresses are the Sentinels.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 				},
 			},
 		},
@@ -6799,6 +6813,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_RegistryImport(ref common.ReferenceCa
 					"healthChecks": {
 						SchemaProps: spec.SchemaProps{
 							Description: "healthChecks makes agents connect to each instance regularly. Some registries keep dead instances for a long time.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"resolveHostNames": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resolveHostNames makes agents look up instances that are registered with a host name. Each address becomes an endpoint. Otherwise such instances are left out.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
