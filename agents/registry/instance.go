@@ -23,6 +23,8 @@ type Instance struct {
 	Metadata map[string]string
 	// Aliases are other native names of the service, such as the interfaces of a Dubbo application.
 	Aliases []string
+	// Dubbo holds the settings with which Dubbo's consumers call the instance, as in EndpointSlice.dubbo. Other layouts ignore it.
+	Dubbo string
 	// Origin is empty unless Pentad has written the entry.
 	Origin Origin
 	// Err says why the entry can't be decoded. Only ID is set then. The reader leaves the entry out, and counts it.

@@ -23,6 +23,7 @@ type Slice struct {
 	// details holds further data from the registry for each endpoint. It is nil if no endpoint has any.
 	details []*modelpb.EndpointDetails
 	origin  []string
+	dubbo   string
 	marks
 }
 
@@ -73,6 +74,7 @@ func NewSlice(m *modelpb.EndpointSlice) (*Slice, error) {
 		unit:      m.GetUnit(),
 		portNames: m.GetPortNames(),
 		origin:    m.GetOrigin(),
+		dubbo:     m.GetDubbo(),
 		endpoints: make([]packed, len(m.GetEndpoints())),
 		ports:     make([]uint16, 0, len(m.GetEndpoints())*len(m.GetPortNames())),
 	}
@@ -108,9 +110,12 @@ func (s *Slice) Unit() string { return s.unit }
 // Origin returns the registries by which the endpoints came from other estates, the first one first. The caller must not change it.
 func (s *Slice) Origin() []string { return s.origin }
 
+// Dubbo returns the settings with which Dubbo's consumers call the endpoints. It is empty if no registry has given any.
+func (s *Slice) Dubbo() string { return s.dubbo }
+
 func (s *Slice) equal(o *Slice) bool {
 	return s == o || s.unit == o.unit && s.marks == o.marks && slices.Equal(s.portNames, o.portNames) && slices.Equal(s.origin, o.origin) &&
-		slices.Equal(s.endpoints, o.endpoints) && slices.Equal(s.ports, o.ports) && slices.EqualFunc(s.details, o.details, sameDetails)
+		s.dubbo == o.dubbo && slices.Equal(s.endpoints, o.endpoints) && slices.Equal(s.ports, o.ports) && slices.EqualFunc(s.details, o.details, sameDetails)
 }
 
 func sameDetails(a, b *modelpb.EndpointDetails) bool { return a == b || proto.Equal(a, b) }
@@ -164,7 +169,7 @@ func (s *Slice) only(wanted func(int) bool) *Slice {
 	if first == s.Len() {
 		return s
 	}
-	kept := &Slice{unit: s.unit, portNames: s.portNames, origin: s.origin, marks: s.marks}
+	kept := &Slice{unit: s.unit, portNames: s.portNames, origin: s.origin, dubbo: s.dubbo, marks: s.marks}
 	for i, e := range s.endpoints {
 		if !wanted(i) {
 			continue

@@ -19,6 +19,12 @@ const DetailsLevel = 4
 // At every level, it also hides the endpoints of lanes from older builds: an old relay reads its agent's feeds even after the level
 // has risen.
 func Trim(level uint32, kind string, value []byte) ([]byte, error) {
+	if level < dubboLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(dubboProtocol)) {
+		var err error
+		if value, err = trim(kind, value, func(s *modelpb.EndpointSlice) bool { s.Dubbo = ""; return true }); err != nil {
+			return nil, err
+		}
+	}
 	if level >= DetailsLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(LabelLane)) {
 		return trim(kind, value, func(s *modelpb.EndpointSlice) bool { hideLanes(s); return true })
 	}

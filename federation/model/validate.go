@@ -86,6 +86,7 @@ func ValidateEndpointSlice(s *modelpb.EndpointSlice) field.ErrorList {
 		errs = append(errs, messages(field.NewPath("unit"), s.GetUnit(), validation.IsDNS1123Label(s.GetUnit()))...)
 	}
 	errs = append(errs, validateOrigin(field.NewPath("origin"), s.GetOrigin())...)
+	errs = append(errs, validateDubbo(field.NewPath("dubbo"), s.GetDubbo())...)
 	path := field.NewPath("port_names")
 	if len(s.GetPortNames()) == 0 {
 		errs = append(errs, field.Required(path, "endpoints serve at least one port"))

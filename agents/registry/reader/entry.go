@@ -91,9 +91,16 @@ const (
 type traits struct {
 	// labels has the form key=value, sorted by key.
 	labels, aliases, origin string
+	// dubbo is Instance.Dubbo.
+	dubbo string
 	// fault is the reason why an entry is left out.
 	fault string
 }
+
+// sliceTraits are the traits that all endpoints of a slice share.
+type sliceTraits struct{ origin, dubbo string }
+
+func (t traits) ofSlice() sliceTraits { return sliceTraits{t.origin, t.dubbo} }
 
 // details returns the labels as a message, or nil if there are none.
 func (t traits) details() *modelpb.EndpointDetails {

@@ -156,7 +156,7 @@ func (m *mapping) traits(i registry.Instance) (none unique.Handle[traits], _ err
 			labels = append(labels, key+"="+value)
 		}
 	}
-	t := traits{labels: join(labels), aliases: join(i.Aliases), origin: join(i.Origin)}
+	t := traits{labels: join(labels), aliases: join(i.Aliases), origin: join(i.Origin), dubbo: i.Dubbo}
 	if shared, ok := m.valid[t]; ok {
 		return shared, nil
 	}
@@ -165,7 +165,7 @@ func (m *mapping) traits(i registry.Instance) (none unique.Handle[traits], _ err
 	}
 	if err := first(slices.Concat(
 		model.ValidateEndpointDetails(field.NewPath("details"), t.details()),
-		model.ValidateEndpointSlice(&modelpb.EndpointSlice{Service: "any", PortNames: []string{m.port.GetName()}, Origin: i.Origin}),
+		model.ValidateEndpointSlice(&modelpb.EndpointSlice{Service: "any", PortNames: []string{m.port.GetName()}, Origin: i.Origin, Dubbo: i.Dubbo}),
 		model.ValidateService(m.service("any", "", slices.Compact(slices.Sorted(slices.Values(i.Aliases))), 0)),
 	)); err != nil {
 		return none, err

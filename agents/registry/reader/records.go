@@ -25,15 +25,15 @@ type record struct {
 
 const serviceRecord = -1
 
-// slice is an EndpointSlice. All its endpoints have the same origin.
+// slice is an EndpointSlice.
 type slice struct {
-	origin string
-	size   int
+	sliceTraits
+	size int
 }
 
-// room returns the first slice that has room for an endpoint with this origin, or else an empty one.
-func (s *service) room(origin string) int32 {
-	i := slices.IndexFunc(s.slices, func(sl slice) bool { return sl.size > 0 && sl.size < source.SliceSize && sl.origin == origin })
+// room returns the first slice that has room for an endpoint with these traits, or else an empty one.
+func (s *service) room(t sliceTraits) int32 {
+	i := slices.IndexFunc(s.slices, func(sl slice) bool { return sl.size > 0 && sl.size < source.SliceSize && sl.sliceTraits == t })
 	if i < 0 {
 		i = slices.IndexFunc(s.slices, func(sl slice) bool { return sl.size == 0 })
 	}
@@ -48,7 +48,7 @@ func (c *core) enter(s *service, e endpoint) {
 	for len(s.slices) <= int(e.slice) {
 		s.slices = append(s.slices, slice{})
 	}
-	s.slices[e.slice] = slice{e.traits.Value().origin, s.slices[e.slice].size + 1}
+	s.slices[e.slice] = slice{e.traits.Value().ofSlice(), s.slices[e.slice].size + 1}
 	c.stale[record{s.name, e.slice}] = struct{}{}
 }
 
@@ -121,6 +121,7 @@ func (c *core) message(r record) proto.Message {
 		return nil
 	}
 	message := &modelpb.EndpointSlice{Service: s.name, PortNames: []string{c.mapping.port.GetName()}, Origin: split(s.slices[r.slice].origin)}
+	message.Dubbo = s.slices[r.slice].dubbo
 	details := map[unique.Handle[traits]]*modelpb.EndpointDetails{}
 	for i := range s.endpoints {
 		e := &s.endpoints[i]
@@ -192,7 +193,7 @@ func (c *core) resumeSlice(s *service, number int32, message *modelpb.EndpointSl
 		}
 		e := endpoint{
 			at: netip.AddrPortFrom(address, uint16(m.GetPorts()[0])), slice: number, weight: uint16(m.GetWeight()), state: state(m.GetState()),
-			traits: unique.Make(traits{labels: join(labels), aliases: s.aliases, origin: join(message.GetOrigin())}), inherited: true,
+			traits: unique.Make(traits{labels: join(labels), aliases: s.aliases, origin: join(message.GetOrigin()), dubbo: message.GetDubbo()}), inherited: true,
 		}
 		// The record doesn't say whether the registry or the check made the endpoint unhealthy. It stays so until both agree.
 		e.failed = e.state == unhealthy && c.checked(e.at)

@@ -120,7 +120,7 @@ func (c *core) update(s *service, now time.Time) {
 			c.stale[record{s.name, serviceRecord}] = struct{}{}
 		}
 		newAliases = true
-		c.add(s, endpoint{at: e.at, traits: e.traits, weight: e.weight, state: e.state, inherited: e.inherited, slice: s.room(e.traits.Value().origin)})
+		c.add(s, endpoint{at: e.at, traits: e.traits, weight: e.weight, state: e.state, inherited: e.inherited, slice: s.room(e.traits.Value().ofSlice())})
 	}
 	if len(s.endpoints) > known {
 		s.sortEndpoints()
@@ -156,9 +156,9 @@ func (c *core) change(s *service, have *endpoint, e entry) {
 		have.state = e.state
 	}
 	switch {
-	case old.traits != e.traits && old.traits.Value().origin != e.traits.Value().origin:
+	case old.traits != e.traits && old.traits.Value().ofSlice() != e.traits.Value().ofSlice():
 		c.leave(s, old)
-		have.slice = s.room(e.traits.Value().origin)
+		have.slice = s.room(e.traits.Value().ofSlice())
 		c.enter(s, *have)
 	case old.traits != e.traits || old.weight != e.weight || old.published() != have.published():
 		c.stale[record{s.name, have.slice}] = struct{}{}

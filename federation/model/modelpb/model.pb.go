@@ -790,6 +790,9 @@ type EndpointSlice struct {
 	// lane_endpoints holds the endpoints of lanes while the record is in a feed. A build that knows no lanes ignores this field, so it
 	// sends them no calls. model.Trim moves them here, and model.DecodeEndpointSlice moves them back. Level 4.
 	LaneEndpoints []*Endpoint `protobuf:"bytes,6,rep,name=lane_endpoints,json=laneEndpoints,proto3" json:"lane_endpoints,omitempty"`
+	// dubbo holds the settings with which Dubbo's consumers call these endpoints, in the form of a URL's query. It always has the key
+	// protocol, and never a secret. Empty: no registry of Dubbo has given any. Level 5.
+	Dubbo         string `protobuf:"bytes,7,opt,name=dubbo,proto3" json:"dubbo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -864,6 +867,13 @@ func (x *EndpointSlice) GetLaneEndpoints() []*Endpoint {
 		return x.LaneEndpoints
 	}
 	return nil
+}
+
+func (x *EndpointSlice) GetDubbo() string {
+	if x != nil {
+		return x.Dubbo
+	}
+	return ""
 }
 
 // Endpoint is one address that serves.
@@ -1919,7 +1929,7 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x125\n" +
 	"\bprotocol\x18\x03 \x01(\x0e2\x19.pentad.model.v1.ProtocolR\bprotocol\x128\n" +
 	"\ttransport\x18\x04 \x01(\x0e2\x1a.pentad.model.v1.TransportR\ttransport\x12!\n" +
-	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\xef\x01\n" +
+	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\x85\x02\n" +
 	"\rEndpointSlice\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x1d\n" +
 	"\n" +
@@ -1927,7 +1937,8 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\tendpoints\x18\x03 \x03(\v2\x19.pentad.model.v1.EndpointR\tendpoints\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12\x16\n" +
 	"\x06origin\x18\x05 \x03(\tR\x06origin\x12@\n" +
-	"\x0elane_endpoints\x18\x06 \x03(\v2\x19.pentad.model.v1.EndpointR\rlaneEndpoints\"\xc4\x01\n" +
+	"\x0elane_endpoints\x18\x06 \x03(\v2\x19.pentad.model.v1.EndpointR\rlaneEndpoints\x12\x14\n" +
+	"\x05dubbo\x18\a \x01(\tR\x05dubbo\"\xc4\x01\n" +
 	"\bEndpoint\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05ports\x18\x02 \x03(\rR\x05ports\x124\n" +
