@@ -1,5 +1,7 @@
 package answers
 
+import "time"
+
 // Explanation describes the progress of a switchover.
 type Explanation struct {
 	// Waiting says what the switchover waits for, and what an operator can do.
@@ -12,6 +14,31 @@ type Explanation struct {
 	Precheck []StorePrecheck `json:"precheck,omitempty"`
 	// Moves has the measurements of these stores. Empty before the switchover has begun.
 	Moves []StoreMove `json:"moves,omitempty"`
+	// Targets has the present state of each service in each cell that the plan moves shards to, the worst first.
+	Targets []TargetCell `json:"targets,omitempty"`
+	// Obsolete says that the plan can't be approved any more: its deadline has passed, or the owners have changed.
+	Obsolete bool `json:"obsolete,omitempty"`
+	// Reopening names the stores of an aborted switchover whose old primaries have not reported that they are open again.
+	Reopening []string `json:"reopening,omitempty"`
+}
+
+// TargetCell is the state of one service in a cell that shards move to.
+type TargetCell struct {
+	Cell    string `json:"cell"`
+	Service string `json:"service"`
+	// Instances counts the instances that registries list. Ready counts the healthy ones in clusters that are not silent.
+	Instances int `json:"instances"`
+	Ready     int `json:"ready"`
+	// Capacity is the safe load of the ready instances, in calls a second. It is nil if no ServicePolicy declares a capacity.
+	Capacity *float64 `json:"capacity,omitempty"`
+	// Load is the expected load after the move, in calls a second. It is nil while load reports are missing.
+	Load *float64 `json:"load,omitempty"`
+	// Reconnect is how long gRPC callers may still fail, because they pause between attempts to reach instances that were down.
+	Reconnect time.Duration `json:"reconnect,omitempty"`
+	// Light is Green, Yellow or Red. Red stops the approval of every switchover but a Disaster.
+	Light string `json:"light"`
+	// Problems says what is wrong, and what to do.
+	Problems []string `json:"problems,omitempty"`
 }
 
 // SwitchoverStep is a step of a switchover that has not begun.

@@ -169,9 +169,9 @@ const (
 	PhasePromoted SwitchoverPhase = "Promoted"
 	// PhaseOpened accepts writes again.
 	PhaseOpened SwitchoverPhase = "Opened"
-	// PhaseDone is the end. All data planes use the new owner.
+	// PhaseDone is the end. The message names relays that have not followed, and cells without a ready instance.
 	PhaseDone SwitchoverPhase = "Done"
-	// PhaseAborted is the end of a switchover that was rolled back to the old owner.
+	// PhaseAborted is the end of a switchover that was rolled back to the old owner. Its stores may still be opening.
 	PhaseAborted SwitchoverPhase = "Aborted"
 	// PhaseSuperseded is the end of a switchover that another one has taken over.
 	PhaseSuperseded SwitchoverPhase = "Superseded"
@@ -312,7 +312,7 @@ type SwitchoverApproval struct {
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 	// planHash is the status.planHash of the plan that the operator has seen.
 	PlanHash string `json:"planHash"`
-	// ignorePrecheck approves the plan although a check of one of its stores is red.
+	// ignorePrecheck approves the plan although a check of one of its stores or target cells is red.
 	// +optional
 	IgnorePrecheck bool `json:"ignorePrecheck,omitempty"`
 }

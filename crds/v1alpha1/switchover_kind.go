@@ -90,10 +90,17 @@ func moved(spec *SwitchoverSpec) string {
 	})
 }
 
+// SwitchoverUnserved begins the message of a switchover that ended while a new cell had no ready instance. The leader writes it only from
+// level 5 on, because earlier builds would compute another condition Ready.
+const SwitchoverUnserved = "calls fail: "
+
 // switchoverReady reports whether the switchover is done.
 func switchoverReady(switchover *Switchover) readiness {
 	switch status := &switchover.Status; status.Phase {
 	case PhaseDone:
+		if strings.HasPrefix(status.Message, SwitchoverUnserved) {
+			return notReady("NoReadyInstance", status.Message)
+		}
 		return ready(string(PhaseDone), "everything has moved")
 	case "", PhasePlanned:
 		if switchover.Spec.DryRun {

@@ -6117,7 +6117,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_PhaseTime(ref common.ReferenceCallbac
 				Properties: map[string]spec.Schema{
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is the phase.\n\nPossible enum values:\n - `\"Aborted\"` is the end of a switchover that was rolled back to the old owner.\n - `\"Approved\"` holds the locks, and waits for the cells of the target.\n - `\"CatchingUp\"` waits until the new primaries have all writes.\n - `\"CaughtUp\"` is ready to commit.\n - `\"Committed\"` has changed the owner, and promotes the new primaries. From here on, the switchover can't be rolled back.\n - `\"Done\"` is the end. All data planes use the new owner.\n - `\"Fencing\"` closes the old primaries.\n - `\"Frozen\"` has made the shards read-only, and waits until the old cells have drained.\n - `\"Opened\"` accepts writes again.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Promoted\"` has new primaries that are ready, but still closed.\n - `\"Superseded\"` is the end of a switchover that another one has taken over.",
+							Description: "phase is the phase.\n\nPossible enum values:\n - `\"Aborted\"` is the end of a switchover that was rolled back to the old owner. Its stores may still be opening.\n - `\"Approved\"` holds the locks, and waits for the cells of the target.\n - `\"CatchingUp\"` waits until the new primaries have all writes.\n - `\"CaughtUp\"` is ready to commit.\n - `\"Committed\"` has changed the owner, and promotes the new primaries. From here on, the switchover can't be rolled back.\n - `\"Done\"` is the end. The message names relays that have not followed, and cells without a ready instance.\n - `\"Fencing\"` closes the old primaries.\n - `\"Frozen\"` has made the shards read-only, and waits until the old cells have drained.\n - `\"Opened\"` accepts writes again.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Promoted\"` has new primaries that are ready, but still closed.\n - `\"Superseded\"` is the end of a switchover that another one has taken over.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -8762,7 +8762,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverApproval(ref common.Referen
 					},
 					"ignorePrecheck": {
 						SchemaProps: spec.SchemaProps{
-							Description: "ignorePrecheck approves the plan although a check of one of its stores is red.",
+							Description: "ignorePrecheck approves the plan although a check of one of its stores or target cells is red.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8984,7 +8984,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 					},
 					"phase": {
 						SchemaProps: spec.SchemaProps{
-							Description: "phase is the progress of the switchover.\n\nPossible enum values:\n - `\"Aborted\"` is the end of a switchover that was rolled back to the old owner.\n - `\"Approved\"` holds the locks, and waits for the cells of the target.\n - `\"CatchingUp\"` waits until the new primaries have all writes.\n - `\"CaughtUp\"` is ready to commit.\n - `\"Committed\"` has changed the owner, and promotes the new primaries. From here on, the switchover can't be rolled back.\n - `\"Done\"` is the end. All data planes use the new owner.\n - `\"Fencing\"` closes the old primaries.\n - `\"Frozen\"` has made the shards read-only, and waits until the old cells have drained.\n - `\"Opened\"` accepts writes again.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Promoted\"` has new primaries that are ready, but still closed.\n - `\"Superseded\"` is the end of a switchover that another one has taken over.",
+							Description: "phase is the progress of the switchover.\n\nPossible enum values:\n - `\"Aborted\"` is the end of a switchover that was rolled back to the old owner. Its stores may still be opening.\n - `\"Approved\"` holds the locks, and waits for the cells of the target.\n - `\"CatchingUp\"` waits until the new primaries have all writes.\n - `\"CaughtUp\"` is ready to commit.\n - `\"Committed\"` has changed the owner, and promotes the new primaries. From here on, the switchover can't be rolled back.\n - `\"Done\"` is the end. The message names relays that have not followed, and cells without a ready instance.\n - `\"Fencing\"` closes the old primaries.\n - `\"Frozen\"` has made the shards read-only, and waits until the old cells have drained.\n - `\"Opened\"` accepts writes again.\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Promoted\"` has new primaries that are ready, but still closed.\n - `\"Superseded\"` is the end of a switchover that another one has taken over.",
 							Type:        []string{"string"},
 							Format:      "",
 							Enum:        []interface{}{"Aborted", "Approved", "CatchingUp", "CaughtUp", "Committed", "Done", "Fencing", "Frozen", "Opened", "Planned", "Promoted", "Superseded"},

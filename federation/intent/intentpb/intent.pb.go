@@ -4943,7 +4943,9 @@ type HearingResponse struct {
 	Checksums []*Checksum `protobuf:"bytes,4,rep,name=checksums,proto3" json:"checksums,omitempty"`
 	// join is the address at which agents and relays get their first certificate (host:port). It is empty if this
 	// server doesn't issue them.
-	Join          string `protobuf:"bytes,5,opt,name=join,proto3" json:"join,omitempty"`
+	Join string `protobuf:"bytes,5,opt,name=join,proto3" json:"join,omitempty"`
+	// reconnect_ms says how long callers may still pause before they reconnect to instances that were down, by CELL/SERVICE.
+	ReconnectMs   map[string]int64 `protobuf:"bytes,6,rep,name=reconnect_ms,json=reconnectMs,proto3" json:"reconnect_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5011,6 +5013,13 @@ func (x *HearingResponse) GetJoin() string {
 		return x.Join
 	}
 	return ""
+}
+
+func (x *HearingResponse) GetReconnectMs() map[string]int64 {
+	if x != nil {
+		return x.ReconnectMs
+	}
+	return nil
 }
 
 // Checksum is the checksum of the intent feed at a revision.
@@ -6314,13 +6323,17 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1a\n" +
 	"\brendered\x18\x03 \x01(\x04R\brendered\"\x10\n" +
-	"\x0eHearingRequest\"\xef\x01\n" +
+	"\x0eHearingRequest\"\x86\x03\n" +
 	"\x0fHearingResponse\x12\x13\n" +
 	"\x05up_ms\x18\x01 \x01(\x03R\x04upMs\x12<\n" +
 	"\bclusters\x18\x02 \x03(\v2 .pentad.intent.v1.ClusterHearingR\bclusters\x12;\n" +
 	"\amembers\x18\x03 \x03(\v2!.pentad.intent.v1.ConnectedMemberR\amembers\x128\n" +
 	"\tchecksums\x18\x04 \x03(\v2\x1a.pentad.intent.v1.ChecksumR\tchecksums\x12\x12\n" +
-	"\x04join\x18\x05 \x01(\tR\x04join\"8\n" +
+	"\x04join\x18\x05 \x01(\tR\x04join\x12U\n" +
+	"\freconnect_ms\x18\x06 \x03(\v22.pentad.intent.v1.HearingResponse.ReconnectMsEntryR\vreconnectMs\x1a>\n" +
+	"\x10ReconnectMsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"8\n" +
 	"\bChecksum\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\x06R\x03sum\"\x9c\x01\n" +
@@ -6425,7 +6438,7 @@ func file_federation_intent_intentpb_intent_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_intent_intentpb_intent_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
+var file_federation_intent_intentpb_intent_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
 var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(Holder)(0),                        // 0: pentad.intent.v1.Holder
 	(Standing)(0),                      // 1: pentad.intent.v1.Standing
@@ -6511,8 +6524,9 @@ var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	(*MembersRequest)(nil),             // 81: pentad.intent.v1.MembersRequest
 	(*MembersResponse)(nil),            // 82: pentad.intent.v1.MembersResponse
 	(*MemberState)(nil),                // 83: pentad.intent.v1.MemberState
-	nil,                                // 84: pentad.intent.v1.EnrolResponse.RosterEntry
-	nil,                                // 85: pentad.intent.v1.JoinResponse.RosterEntry
+	nil,                                // 84: pentad.intent.v1.HearingResponse.ReconnectMsEntry
+	nil,                                // 85: pentad.intent.v1.EnrolResponse.RosterEntry
+	nil,                                // 86: pentad.intent.v1.JoinResponse.RosterEntry
 }
 var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	9,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
@@ -6580,44 +6594,45 @@ var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	69, // 62: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
 	68, // 63: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
 	67, // 64: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
-	26, // 65: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
-	73, // 66: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
-	26, // 67: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
-	73, // 68: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
-	84, // 69: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
-	1,  // 70: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
-	26, // 71: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
-	85, // 72: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
-	26, // 73: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
-	1,  // 74: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
-	2,  // 75: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	83, // 76: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	26, // 77: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	58, // 78: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	60, // 79: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	62, // 80: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	65, // 81: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	70, // 82: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	72, // 83: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	75, // 84: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	77, // 85: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	79, // 86: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	81, // 87: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	59, // 88: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	61, // 89: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	63, // 90: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	66, // 91: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	71, // 92: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	74, // 93: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	76, // 94: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	78, // 95: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	80, // 96: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	82, // 97: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	88, // [88:98] is the sub-list for method output_type
-	78, // [78:88] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	84, // 65: pentad.intent.v1.HearingResponse.reconnect_ms:type_name -> pentad.intent.v1.HearingResponse.ReconnectMsEntry
+	26, // 66: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
+	73, // 67: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
+	26, // 68: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
+	73, // 69: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
+	85, // 70: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
+	1,  // 71: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
+	26, // 72: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
+	86, // 73: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
+	26, // 74: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
+	1,  // 75: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
+	2,  // 76: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
+	83, // 77: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	26, // 78: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	58, // 79: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	60, // 80: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	62, // 81: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	65, // 82: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	70, // 83: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	72, // 84: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	75, // 85: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	77, // 86: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	79, // 87: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	81, // 88: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	59, // 89: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	61, // 90: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	63, // 91: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	66, // 92: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	71, // 93: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	74, // 94: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	76, // 95: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	78, // 96: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	80, // 97: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	82, // 98: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	89, // [89:99] is the sub-list for method output_type
+	79, // [79:89] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
@@ -6678,7 +6693,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_intent_intentpb_intent_proto_rawDesc), len(file_federation_intent_intentpb_intent_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   83,
+			NumMessages:   84,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
