@@ -18,7 +18,8 @@ type Calls struct {
 	// Center got the calls. It is empty for dropped calls.
 	Center string `json:"center,omitempty"`
 	Unit   string `json:"unit,omitempty"`
-	// Issued calls were sent to an endpoint. Failed and Shed are parts of them: the instance's guard refused those that were shed.
+	// Issued calls were sent to an endpoint. The instance's guard refused those that were Shed. Failed also includes calls that were
+	// not sent, because they found no endpoint, no connection or an open circuit.
 	Issued float64 `json:"issued"`
 	Failed float64 `json:"failed"`
 	Shed   float64 `json:"shed"`

@@ -8,6 +8,8 @@ type Shift struct {
 	Name     string `json:"name"`
 	Phase    string `json:"phase"`
 	PlanHash string `json:"planHash"`
+	// Warnings say which weights can't apply, and which peaks don't fit. Show them before the rest.
+	Warnings []string `json:"warnings,omitempty"`
 	// Message says what the shift did last, and Since when. Waits is why it can't go on now.
 	Message string    `json:"message,omitempty"`
 	Since   time.Time `json:"since,omitzero"`

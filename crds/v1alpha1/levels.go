@@ -53,6 +53,11 @@ var lateFields = map[string][]lateField{
 		{5, "spec.consul.tags", func(o Object) bool { c := o.(*Registry).Spec.Consul; return c != nil && c.Tags }},
 		{5, "spec.redis.sentinelPrimary", func(o Object) bool { r := o.(*Registry).Spec.Redis; return r != nil && r.SentinelPrimary != "" }},
 	},
+	KindTrafficShift: {
+		{5, "spec.checks[].maxMeanLatency", func(o Object) bool {
+			return slices.ContainsFunc(o.(*TrafficShift).Spec.Checks, func(c ShiftCheck) bool { return c.MaxMeanLatency != nil })
+		}},
+	},
 	KindCluster: {
 		{4, "spec.type: Kubernetes", func(o Object) bool { return o.(*Cluster).Spec.Type == ClusterKubernetes }},
 		{4, "spec.allow", func(o Object) bool { return o.(*Cluster).Spec.Allow != nil }},

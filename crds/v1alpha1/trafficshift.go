@@ -92,11 +92,14 @@ type Ramp struct {
 	Hold *metav1.Duration `json:"hold,omitempty"`
 }
 
-// ShiftCheck judges the centers that gained load. Exactly one of maxErrorPercent and query must be set.
+// ShiftCheck judges the centers that gained load. Exactly one of maxErrorPercent, maxMeanLatency and query must be set.
 type ShiftCheck struct {
 	// maxErrorPercent is the highest percentage of failed calls in the load reports of data planes, such as 1 or "0.5".
 	// +optional
 	MaxErrorPercent *Decimal `json:"maxErrorPercent,omitempty"`
+	// maxMeanLatency is the highest mean time until a response begins, from 1ms to 1h, such as 250ms. Only Envoys measure it.
+	// +optional
+	MaxMeanLatency *metav1.Duration `json:"maxMeanLatency,omitempty"`
 	// query is an expression in PromQL with one number as its result. Agents send it to the Prometheus of their center.
 	// +optional
 	Query string `json:"query,omitempty"`

@@ -70,3 +70,21 @@ func FuzzTrafficShift(f *testing.F) {
 		}
 	})
 }
+
+func TestALatencyCheckStandsAloneAndNeedsLevel5(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"maxMeanLatency":"250ms"}`: "", `{"maxMeanLatency":"0s"}`: "from 1ms to 1h", `{"maxMeanLatency":"2h"}`: "from 1ms to 1h",
+		`{"maxMeanLatency":"1s","maxErrorPercent":1}`: "no other field", `{"maxMeanLatency":"1s","query":"up"}`: "no other field",
+	} {
+		var check ShiftCheck
+		if err := json.Unmarshal([]byte(text), &check); err != nil {
+			t.Fatal(err)
+		}
+		if errs := validateShiftCheck(nil, check); (len(errs) == 0) != (want == "") || want != "" && !strings.Contains(errs[0].Detail, want) {
+			t.Errorf("%s: got %v, want %q", text, errs, want)
+		}
+		if got, _ := LevelOf(&TrafficShift{Spec: TrafficShiftSpec{Checks: []ShiftCheck{check}}}); got != 5 {
+			t.Errorf("%s: got level %d, want 5", text, got)
+		}
+	}
+}

@@ -155,8 +155,15 @@ func validateShiftCheck(path *field.Path, check ShiftCheck) field.ErrorList {
 	case len(errs) > 0:
 	case len(check.Query) > MaxQuery:
 		errs = append(errs, field.TooLong(path.Child("query"), "", MaxQuery))
+	case check.MaxMeanLatency != nil:
+		if limit := check.MaxMeanLatency.Duration; limit < time.Millisecond || limit > time.Hour {
+			errs = append(errs, field.Invalid(path.Child("maxMeanLatency"), limit.String(), "must be from 1ms to 1h, as in 250ms"))
+		}
+		if limited || check.Query != "" || check.MaxErrorPercent != nil {
+			errs = append(errs, field.Forbidden(path, "a check with maxMeanLatency has no other field: list each limit as a check of its own"))
+		}
 	case !exactlyOne(check.MaxErrorPercent != nil, strings.TrimSpace(check.Query) != ""):
-		errs = append(errs, field.Invalid(path, check, "must have exactly one of maxErrorPercent and query"))
+		errs = append(errs, field.Invalid(path, check, "must have exactly one of maxErrorPercent and query, or only maxMeanLatency"))
 	case check.MaxErrorPercent != nil:
 		if percent := check.MaxErrorPercent.Float(); percent <= 0 || percent >= 100 {
 			errs = append(errs, field.Invalid(path.Child("maxErrorPercent"), check.MaxErrorPercent.Text, "must be above 0 and below 100"))

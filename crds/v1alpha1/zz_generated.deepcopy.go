@@ -1872,6 +1872,11 @@ func (in *ShiftCheck) DeepCopyInto(out *ShiftCheck) {
 		*out = new(Decimal)
 		**out = **in
 	}
+	if in.MaxMeanLatency != nil {
+		in, out := &in.MaxMeanLatency, &out.MaxMeanLatency
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.Min != nil {
 		in, out := &in.Min, &out.Min
 		*out = new(Decimal)

@@ -34,6 +34,7 @@
 //   - The feeds of clusters: pod ranges, and whether a single port is named. Cluster.status: the condition AddressesUnique.
 //   - Registry.spec: import.resolveHostNames, consul.tags and redis.sentinelPrimary.
 //   - The feeds of clusters: the settings of Dubbo's providers.
+//   - TrafficShift.spec: checks[].maxMeanLatency.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

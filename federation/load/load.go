@@ -15,16 +15,17 @@ type Key struct {
 }
 
 // Counts are numbers of calls. Each attempt of a retried call counts. A call is counted as Issued when it begins, and as
-// one of Succeeded, Failed and Shed when it ends. A dropped call is counted only as Dropped.
+// one of Succeeded, Failed and Shed when it ends. A call that is not sent is counted as Dropped, and also as Failed unless a shift
+// planned the drop.
 type Counts struct {
 	// Issued calls were sent to an endpoint.
 	Issued uint64
 	// Succeeded and Failed follow the data plane: gRPC clients count every status but OK as a failure, and Envoy counts only
-	// the errors of servers.
+	// the errors of servers. Timeouts, resets, cancelled calls and open circuits are failures for both.
 	Succeeded, Failed uint64
 	// Shed calls were refused by the guard of an overloaded instance.
 	Shed uint64
-	// Dropped calls were refused by the caller's own data plane: by planned shedding, or by a circuit breaker.
+	// Dropped calls were refused by the caller's own data plane: by planned shedding, by a circuit breaker, or for lack of an endpoint.
 	Dropped uint64
 	// Latency is in seconds. Only Envoy measures it.
 	Latency Mean

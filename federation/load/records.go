@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -59,6 +60,8 @@ type Status struct {
 	Revision uint64
 	// Starting is true until the relay's data planes have had time to connect and report.
 	Starting bool
+	// Unmatched names the data planes that count in only one of DataPlanes and Reporting. It may be nil.
+	Unmatched *Unmatched
 }
 
 // Target says where calls to a service went, as a relay sees it.
@@ -85,8 +88,10 @@ type calls struct {
 }
 
 func encodeStatus(s Status) ([]byte, error) {
+	names := cmp.Or(s.Unmatched, &Unmatched{})
 	return proto.Marshal(&loadpb.Relay{
 		Center: s.Center, DataPlanes: uint32(s.DataPlanes), Reporting: uint32(s.Reporting), Revision: s.Revision, Starting: s.Starting,
+		OnlyServed: firstNames(names.Served), OnlyReporting: firstNames(names.Reporting),
 	})
 }
 
@@ -98,7 +103,11 @@ func decodeStatus(value []byte) (Status, error) {
 	if n := len(m.GetCenter()); n == 0 || n > maxName {
 		return Status{}, fmt.Errorf("center: has %d bytes, but must have 1 to %d", n, maxName)
 	}
-	return Status{m.GetCenter(), int(m.GetDataPlanes()), int(m.GetReporting()), m.GetRevision(), m.GetStarting()}, nil
+	s := Status{m.GetCenter(), int(m.GetDataPlanes()), int(m.GetReporting()), m.GetRevision(), m.GetStarting(), nil}
+	if len(m.GetOnlyServed())+len(m.GetOnlyReporting()) > 0 {
+		s.Unmatched = &Unmatched{Served: firstNames(m.GetOnlyServed()), Reporting: firstNames(m.GetOnlyReporting())}
+	}
+	return s, nil
 }
 
 func encodeCalls(c calls) ([]byte, error) {

@@ -258,7 +258,7 @@ func (s *sums) unknown(silence func(feed.ID) time.Duration) string {
 		lacking := max(0, (c.dataPlanes*leastReporting+99)/100-c.reporting)
 		if elsewhere -= lacking; elsewhere < 0 {
 			return fmt.Sprintf("only %d of %d data planes in center %s report their calls, and %d %% must", c.reporting, c.dataPlanes, center,
-				leastReporting)
+				leastReporting) + s.missing(center)
 		}
 	}
 	return ""

@@ -7733,13 +7733,19 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftCheck(ref common.ReferenceCallba
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "ShiftCheck judges the centers that gained load. Exactly one of maxErrorPercent and query must be set.",
+				Description: "ShiftCheck judges the centers that gained load. Exactly one of maxErrorPercent, maxMeanLatency and query must be set.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"maxErrorPercent": {
 						SchemaProps: spec.SchemaProps{
 							Description: "maxErrorPercent is the highest percentage of failed calls in the load reports of data planes, such as 1 or \"0.5\".",
 							Ref:         ref(v1alpha1.Decimal{}.OpenAPIModelName()),
+						},
+					},
+					"maxMeanLatency": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxMeanLatency is the highest mean time until a response begins, from 1ms to 1h, such as 250ms. Only Envoys measure it.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
 					"query": {
@@ -7765,7 +7771,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftCheck(ref common.ReferenceCallba
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Decimal{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.Decimal{}.OpenAPIModelName()},
 	}
 }
 

@@ -35,7 +35,11 @@ type Relay struct {
 	// revision is the revision of the intent that the relay has given to its data planes.
 	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	// starting is true until the relay's data planes have had time to connect and report.
-	Starting      bool `protobuf:"varint,5,opt,name=starting,proto3" json:"starting,omitempty"`
+	Starting bool `protobuf:"varint,5,opt,name=starting,proto3" json:"starting,omitempty"`
+	// only_served names the first data planes, in sorted order, that get their clusters from this relay and don't report to it.
+	OnlyServed []string `protobuf:"bytes,6,rep,name=only_served,json=onlyServed,proto3" json:"only_served,omitempty"`
+	// only_reporting names the first data planes that report to this relay and don't get their clusters from it.
+	OnlyReporting []string `protobuf:"bytes,7,rep,name=only_reporting,json=onlyReporting,proto3" json:"only_reporting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,6 +107,20 @@ func (x *Relay) GetStarting() bool {
 		return x.Starting
 	}
 	return false
+}
+
+func (x *Relay) GetOnlyServed() []string {
+	if x != nil {
+		return x.OnlyServed
+	}
+	return nil
+}
+
+func (x *Relay) GetOnlyReporting() []string {
+	if x != nil {
+		return x.OnlyReporting
+	}
+	return nil
 }
 
 // Service has the calls to one service. The key of the record is the name of the service.
@@ -490,14 +508,17 @@ var File_federation_load_loadpb_load_proto protoreflect.FileDescriptor
 
 const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"\n" +
-	"!federation/load/loadpb/load.proto\x12\x0epentad.load.v1\"\x96\x01\n" +
+	"!federation/load/loadpb/load.proto\x12\x0epentad.load.v1\"\xde\x01\n" +
 	"\x05Relay\x12\x16\n" +
 	"\x06center\x18\x01 \x01(\tR\x06center\x12\x1f\n" +
 	"\vdata_planes\x18\x02 \x01(\rR\n" +
 	"dataPlanes\x12\x1c\n" +
 	"\treporting\x18\x03 \x01(\rR\treporting\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x1a\n" +
-	"\bstarting\x18\x05 \x01(\bR\bstarting\"M\n" +
+	"\bstarting\x18\x05 \x01(\bR\bstarting\x12\x1f\n" +
+	"\vonly_served\x18\x06 \x03(\tR\n" +
+	"onlyServed\x12%\n" +
+	"\x0eonly_reporting\x18\a \x03(\tR\ronlyReporting\"M\n" +
 	"\aService\x12'\n" +
 	"\x04rows\x18\x01 \x03(\v2\x13.pentad.load.v1.RowR\x04rows\x12\x19\n" +
 	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\xc6\x01\n" +
