@@ -69,11 +69,16 @@ func badQuery(err error) error {
 
 func writeServices(out io.Writer, all *answers.Services, query client.ServiceQuery) error {
 	writeUnknown(out, all.About)
+	for _, p := range all.Relays {
+		fmt.Fprintln(out, "Relays:", p.Message)
+	}
 	if len(all.Services) == 0 {
 		what := "there is no such service"
 		switch {
 		case query == client.ServiceQuery{}:
 			what = "no cluster exports a service"
+		case len(all.Relays) > 0:
+			what = "apart from that, no problem is known"
 		case query.Problems:
 			what = "no problem is known"
 		}

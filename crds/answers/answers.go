@@ -17,6 +17,9 @@ type About struct {
 // Services is the answer of /v1/services: one page of services, sorted by name.
 type Services struct {
 	About
+	// Relays has the problems of relays that concern no single service, and names the clusters in which no relay reports. Only the first
+	// page of a list of problems has it.
+	Relays   []Problem `json:"relays,omitempty"`
 	Services []Summary `json:"services"`
 	// Continue asks for the next page, as the parameter of the same name. Empty: this is the last one.
 	Continue string `json:"continue,omitempty"`
@@ -48,10 +51,16 @@ type Problem struct {
 const (
 	// NotExported: a policy or a Unitization names the service, and no cluster exports it.
 	NotExported = "NotExported"
+	// NotServed: a relay can't render the service, so its data planes have an outdated configuration or none, or refuse all calls.
+	NotServed = "NotServed"
 	// CallsRefused: the service is bound to units, and it isn't known which unit owns which shards.
 	CallsRefused = "CallsRefused"
 	// NoHealthyEndpoint: callers find no endpoint that is ready.
 	NoHealthyEndpoint = "NoHealthyEndpoint"
+	// PartlyServed: calls work, but a relay leaves out some endpoints, lanes, a shift or parts of the policy.
+	PartlyServed = "PartlyServed"
+	// DataPlaneRejects: some data planes have rejected the configuration of the service.
+	DataPlaneRejects = "DataPlaneRejects"
 	// Unguarded: a port of a service with units is neither HTTP nor gRPC, and no store of a unit holds a permit in place of a guard.
 	Unguarded = "Unguarded"
 	// EmptySubset: no ready instance has the labels by which a policy splits calls.

@@ -130,7 +130,7 @@ var clusterKind = &description[*Cluster, ClusterSpec, ClusterStatus]{
 	},
 	Ready: clusterReady,
 	Reported: []string{
-		ConditionConnected, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll, ConditionAddressesUnique,
+		ConditionConnected, ConditionServed, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll, ConditionAddressesUnique,
 	},
 
 	Feed: toAgentsAndRelays,

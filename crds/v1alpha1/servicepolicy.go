@@ -167,7 +167,7 @@ var servicePolicyKind = &description[*ServicePolicy, ServicePolicySpec, ServiceP
 
 	Status:   servicePolicyStatus,
 	Ready:    servicePolicyReady,
-	Reported: []string{ConditionReachable, ConditionSupported, ConditionTimeoutsFit},
+	Reported: []string{ConditionReachable, ConditionSupported, ConditionTimeoutsFit, ConditionServed},
 
 	Feed: toAgentsAndRelays,
 
@@ -222,6 +222,11 @@ func servicePolicyReady(policy *ServicePolicy) readiness {
 	reachable := meta.FindStatusCondition(policy.Status.Conditions, ConditionReachable)
 	if reachable != nil && reachable.Status == metav1.ConditionFalse && reachable.Reason == ReasonNoHealthyEndpoint {
 		return notReady(reachable.Reason, reachable.Message)
+	}
+	// Single data planes don't count, because any workload can reject its configuration.
+	served := meta.FindStatusCondition(policy.Status.Conditions, ConditionServed)
+	if served != nil && served.Status != metav1.ConditionTrue && served.Reason != ReasonDataPlaneRejects {
+		return readiness{served.Status, served.Reason, served.Message}
 	}
 	return ready("InForce", "relays get it with the next change of the intent")
 }

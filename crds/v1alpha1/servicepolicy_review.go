@@ -18,6 +18,9 @@ import (
 type DataPlanes struct {
 	// Check returns the reasons why a data plane would reject the policy.
 	Check func(*ServicePolicySpec) field.ErrorList
+	// CheckSize returns the reasons why relays couldn't serve a valid ServicePolicy or Unitization together with the declared objects. old
+	// is nil for a creation.
+	CheckSize func(object, old Object, declared Lookup) field.ErrorList
 	// Gaps returns a sentence for each view that can't follow all of the policy. units says whether its service is bound to units.
 	Gaps func(policy *ServicePolicySpec, units bool) []string
 }

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -53,6 +54,8 @@ type Config struct {
 	// Unreachable returns, by name, the policies that lead callers to no healthy endpoint. If it is nil, no policy is
 	// reported as unreachable.
 	Unreachable func() map[string]Unreachable
+	// Serving returns what relays can't give their data planes. If it is nil, that is not reported.
+	Serving func() survey.Serving
 	// Stores returns what this server knows about the members of all Stores. If it is nil, prechecks and measurements are not reported.
 	Stores func(v1alpha1.Lookup) []stores.Evidence
 	// DataPlanes says which parts of policies data planes can't follow.

@@ -52,6 +52,9 @@ func (l *leadership) watchClusters(ctx context.Context) {
 		if view.Level() >= v1alpha1.ConditionsLevel {
 			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
 			observed = append(observed, precheckObservations(evidence)...)
+			if view.Level() >= v1alpha1.ServedLevel && l.cfg.Serving != nil {
+				observed = append(observed, servedObservations(view.Lookup(), l.cfg.Serving())...)
+			}
 			if due := reporter.Report(now, observed); len(due) > 0 {
 				l.propose(ctx, []proposal{reportProposal(due)})
 			}

@@ -37,6 +37,11 @@ func levelOf(command *intentpb.Command) uint32 {
 	case *intentpb.Command_RevokeToken:
 		return 3
 	case *intentpb.Command_SetConditions:
+		for _, c := range o.SetConditions.GetConditions() {
+			if c.GetType() == v1alpha1.ConditionServed {
+				return v1alpha1.ServedLevel
+			}
+		}
 		return v1alpha1.ConditionsLevel
 	case *intentpb.Command_CreateInvitation, *intentpb.Command_NoteCertificate, *intentpb.Command_UseCertificate, *intentpb.Command_SetRevocation:
 		return identitiesLevel

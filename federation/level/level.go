@@ -35,6 +35,7 @@
 //   - Registry.spec: import.resolveHostNames, consul.tags and redis.sentinelPrimary.
 //   - The feeds of clusters: the settings of Dubbo's providers.
 //   - TrafficShift.spec: checks[].maxMeanLatency.
+//   - The condition Served of Clusters and ServicePolicies.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

@@ -124,6 +124,9 @@ func (s *servicePages) list(w http.ResponseWriter, r *http.Request) {
 	}
 	estate := s.estate(declared, read)
 	page := answers.Services{About: s.about(declared), Services: []answers.Summary{}}
+	if q.problems && q.after == "" {
+		page.Relays = estate.Relays()
+	}
 	for i, name := range names {
 		if len(page.Services) == q.limit {
 			page.Continue = names[i-1]
@@ -225,7 +228,7 @@ func (s *servicePages) estate(declared v1alpha1.Lookup, services []string) *wher
 	for _, name := range services {
 		wanted[name] = true
 	}
-	known := whereis.Knowledge{Declared: declared, Clusters: map[string]whereis.Hearing{}}
+	known := whereis.Knowledge{Declared: declared, Clusters: map[string]whereis.Hearing{}, Serving: s.serving()}
 	for _, h := range s.hearing().GetClusters() {
 		known.Clusters[h.GetCluster()] = whereis.Hearing{
 			Heard: h.GetHeard(), Age: time.Duration(h.GetAgeMs()) * time.Millisecond, Failures: s.sourceFailures(h.GetCluster()),

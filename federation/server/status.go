@@ -49,6 +49,8 @@ type Status struct {
 	Clusters []ClusterStatus `json:"clusters,omitempty"`
 	// Undeclared lists clusters without a Cluster object whose agents are heard.
 	Undeclared []string `json:"undeclared,omitempty"`
+	// Serving says what relays can't give their data planes.
+	Serving survey.Serving `json:"serving,omitzero"`
 	// Unreachable lists policies that lead callers to no healthy endpoint.
 	Unreachable []survey.Unreachable `json:"unreachable,omitempty"`
 	// Drains lists the drained centers, with what is left there.
@@ -73,7 +75,7 @@ func (s *Core) status() Status {
 	seen := s.surveyed()
 	return Status{
 		Undeclared: s.undeclared(), Unreachable: seen.unreachable, Drains: seen.drains, Shifts: s.shiftStatuses(),
-		BelowLevel: s.belowLevel(), Paused: paused, Differ: s.replicasDiffer(),
+		BelowLevel: s.belowLevel(), Paused: paused, Differ: s.replicasDiffer(), Serving: s.serving(),
 		Waits: waits, Cluster: s.node.Folder().Cluster, Level: s.machine.Level(), Knows: s.machine.Knows(), Members: s.seen(),
 		Name: s.config.Name, Place: s.config.Place, Version: process.Version(), Raft: s.node.Status(),
 		Held:        s.held(),

@@ -105,6 +105,11 @@ func (s *Core) unreachablePolicies() map[string]controller.Unreachable {
 	return all
 }
 
+// serving returns what relays can't give their data planes.
+func (s *Core) serving() survey.Serving {
+	return survey.NewServing(s.loads.Problems(), s.machine.View().Lookup())
+}
+
 // drainPage reports what would happen to the traffic of centers if they were drained. The query names them: ?center=a&center=b.
 func (s *operators) drainPage(w http.ResponseWriter, r *http.Request) {
 	centers := r.URL.Query()["center"]

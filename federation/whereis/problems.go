@@ -33,6 +33,14 @@ func (s *service) problems() (all []answers.Problem) {
 			all = append(all, answers.Problem{Reason: reason, Message: message})
 		}
 	}
+	addReported := func(reason string) {
+		for _, p := range s.reported[s.name] {
+			if p.Reason == reason {
+				add(reason, p.Detail())
+			}
+		}
+	}
+	addReported(answers.NotServed)
 	if len(s.members) == 0 {
 		add(answers.NotExported, s.notExported())
 		return all
@@ -46,6 +54,8 @@ func (s *service) problems() (all []answers.Problem) {
 	} else if s.merged != nil {
 		add(answers.NoHealthyEndpoint, survey.Unserved(s.merged, s.callers))
 	}
+	addReported(answers.PartlyServed)
+	addReported(answers.DataPlaneRejects)
 	add(answers.EmptySubset, s.emptySubsets())
 	add(answers.ClusterExpired, s.clustersThat("expired: the endpoints there are withdrawn", func(m *member) bool {
 		return m.Liveness == answers.Expired
@@ -76,6 +86,18 @@ func (s *service) problems() (all []answers.Problem) {
 	}
 	if unhealthy > 0 {
 		add(answers.Unhealthy, fmt.Sprintf("not ready: %d of %s", unhealthy, count(len(s.endpoints), "endpoint")))
+	}
+	return all
+}
+
+// Relays returns the problems of relays that concern no single service, and says where no relay reports.
+func (e *Estate) Relays() (all []answers.Problem) {
+	for _, p := range e.reported[""] {
+		all = append(all, answers.Problem{Reason: p.Reason, Message: p.Detail()})
+	}
+	if silent := e.Serving.Unreported; len(silent) > 0 {
+		all = append(all, answers.Problem{Reason: v1alpha1.ReasonNoRelayReports,
+			Message: "no relay reports in these clusters, so it is unknown what data planes get there: " + few(silent)})
 	}
 	return all
 }

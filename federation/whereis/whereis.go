@@ -33,6 +33,8 @@ type Knowledge struct {
 	Declared v1alpha1.Lookup
 	// Clusters is what is heard, by cluster.
 	Clusters map[string]Hearing
+	// Serving says what relays can't give their data planes.
+	Serving survey.Serving
 }
 
 // Estate answers questions about services.
@@ -44,13 +46,15 @@ type Estate struct {
 	bound    map[string]string
 	// refused are the records that can't be read, by service.
 	refused map[string][]catalog.Rejection
+	// reported are the problems that relays report, by service.
+	reported map[string][]survey.Problem
 }
 
 // New indexes what is known.
 func New(known Knowledge) *Estate {
 	e := &Estate{
 		Knowledge: known, clusters: map[string]*v1alpha1.Cluster{}, policies: map[string]string{}, bound: map[string]string{},
-		refused: map[string][]catalog.Rejection{},
+		refused: map[string][]catalog.Rejection{}, reported: known.Serving.ByService(),
 	}
 	for c := range known.Declared.Clusters() {
 		e.clusters[c.Name] = c
