@@ -121,7 +121,7 @@ spec.export.confirmedRemoval, and shows the progress. With --code it doesn't ask
 					if now.State == answers.RegistryHeld && now.RemovalCode != e.RemovalCode {
 						return false, fmt.Errorf("registry %s: another removal waits now: run the command again", name)
 					}
-					return now.State == answers.RegistrySynced && now.Pending == 0, nil
+					return now.State == answers.RegistrySynced && now.Pending == 0 || now.State == answers.RegistryEmpty, nil
 				})
 			})
 		},

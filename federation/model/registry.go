@@ -49,6 +49,24 @@ func DecodeRegistryReport(key string, value []byte) (*modelpb.RegistryReport, er
 	return r, nil
 }
 
+// ImportStateName returns the state of an import as operators see it.
+func ImportStateName(r *modelpb.ImportReport) string {
+	return shownState(r.GetState(), r.GetInstances(), r.GetError())
+}
+
+// ExportStateName returns the state of an export as operators see it.
+func ExportStateName(r *modelpb.ExportReport) string {
+	return shownState(r.GetState(), r.GetEntries()+r.GetPending(), r.GetError())
+}
+
+// shownState returns Empty for a direction that runs, but has nothing and says why. Reports have no such state, so older servers can read them.
+func shownState(state modelpb.RegistryState, count uint32, why string) string {
+	if state == modelpb.RegistryState_REGISTRY_STATE_SYNCED && count == 0 && why != "" {
+		return "Empty"
+	}
+	return RegistryStateName(state)
+}
+
 // RegistryStateName returns a state as operators see it, such as Synced.
 func RegistryStateName(state modelpb.RegistryState) string {
 	name, known := strings.CutPrefix(state.String(), "REGISTRY_STATE_")

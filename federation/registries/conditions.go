@@ -13,7 +13,9 @@ import (
 )
 
 // worstFirst orders the states of imports.
-var worstFirst = []string{answers.RegistryFailed, answers.RegistryLost, answers.RegistrySilent, answers.RegistryWaiting, answers.RegistrySynced}
+var worstFirst = []string{
+	answers.RegistryFailed, answers.RegistryLost, answers.RegistrySilent, answers.RegistryWaiting, answers.RegistryEmpty, answers.RegistrySynced,
+}
 
 // Conditions returns the conditions Imported and Exported for a state, without times.
 func Conditions(state answers.Registry) []metav1.Condition {
@@ -39,7 +41,8 @@ func imported(state answers.Registry) metav1.Condition {
 		}
 		parts = append(parts, part)
 	}
-	if worst.Error != "" {
+	if i := slices.IndexFunc(state.Imports, func(i answers.RegistryImport) bool { return i.State == worst.State && i.Error != "" }); i >= 0 {
+		worst = state.Imports[i]
 		parts = slices.Insert(parts, 0, worst.Cluster+": "+worst.Error)
 	}
 	return condition(v1alpha1.ConditionImported, worst.State, strings.Join(parts, "; "))

@@ -35,14 +35,14 @@ func State(r *v1alpha1.Registry, feeds *feed.Set, heard func(cluster string) boo
 		return nil
 	}
 	// stateOf returns the reported state and error, unless they may be outdated.
-	stateOf := func(cluster string, report *modelpb.RegistryReport, state modelpb.RegistryState, err string) (string, string) {
+	stateOf := func(cluster string, report *modelpb.RegistryReport, state, err string) (string, string) {
 		switch {
 		case !heard(cluster):
 			return answers.RegistrySilent, "the cluster's agent isn't heard: see `pentad status`"
 		case report == nil || report.GetGeneration() < r.Generation:
 			return answers.RegistryWaiting, ""
 		}
-		return model.RegistryStateName(state), err
+		return state, err
 	}
 	if r.Spec.Import != nil {
 		for _, c := range r.Spec.Import.Clusters {
@@ -52,7 +52,7 @@ func State(r *v1alpha1.Registry, feeds *feed.Set, heard func(cluster string) boo
 				Cluster: c.Name, Services: int(said.GetServices()), Instances: int(said.GetInstances()),
 				LeftOut: int(said.GetLeftOut()), Reasons: said.GetReasons(), Collisions: said.GetCollisions(),
 			}
-			i.State, i.Error = stateOf(c.Name, report, said.GetState(), said.GetError())
+			i.State, i.Error = stateOf(c.Name, report, model.ImportStateName(said), said.GetError())
 			found.Imports = append(found.Imports, i)
 		}
 	}
@@ -64,7 +64,7 @@ func State(r *v1alpha1.Registry, feeds *feed.Set, heard func(cluster string) boo
 			Cluster: cluster, Entries: int(said.GetEntries()), Pending: int(said.GetPending()),
 			Removal: int(said.GetRemoval()), RemovalCode: said.GetRemovalCode(),
 		}
-		found.Export.State, found.Export.Error = stateOf(cluster, report, said.GetState(), said.GetError())
+		found.Export.State, found.Export.Error = stateOf(cluster, report, model.ExportStateName(said), said.GetError())
 	}
 	return found
 }

@@ -31,6 +31,16 @@ func TestReportsBecomeConditions(t *testing.T) {
 			cluster: "b", edit: func(r *modelpb.RegistryReport) { r.Import.State, r.Import.Error = lost, "no\x1b[answer" },
 			imported: "False Lost b: no [answer; " + counts,
 		},
+		"nothing matches": {
+			cluster: "b", edit: func(r *modelpb.RegistryReport) {
+				r.Import, r.Export = &modelpb.ImportReport{State: synced, Error: "a typo"}, &modelpb.ExportReport{State: synced, Error: "a typo"}
+			},
+			imported: "False Empty b: a typo; a imports 3 instances of 1 service; b imports 0 instances of 0 services",
+			exported: "False Empty b: a typo; b exports 0 entries",
+		},
+		"a part matches nothing": {
+			cluster: "b", edit: func(r *modelpb.RegistryReport) { r.Import.Error = "a typo" }, imported: "True Synced b: a typo; " + counts,
+		},
 		"bad entries": {
 			cluster: "b", edit: func(r *modelpb.RegistryReport) { r.Import.LeftOut, r.Import.Collisions = 2, []string{"A and a"} },
 			imported: "True Synced " + counts + ", and leaves out 2 (names collide: A and a)",
