@@ -3,6 +3,8 @@ package v1alpha1
 import (
 	"fmt"
 	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func public(service, host string, paths ...string) *ServicePolicy {
@@ -20,6 +22,21 @@ func TestGatewayRoutesMustBeInTheFormThatGatewaysCompare(t *testing.T) {
 		expect(t, ValidateServicePolicy(public("orders", "shop", path)), mistake{"spec.gateway.paths[0]", path, "/api/orders"})
 	}
 	expect(t, ValidateServicePolicy(public("orders", "shop", "/a", "/a")), mistake{"spec.gateway.paths[1]", "/a", "Duplicate"})
+}
+
+func TestSettingsThatOlderRelaysWouldMisreadNeedLevel5(t *testing.T) {
+	for want, change := range map[string]func(*ServicePolicySpec){
+		"spec.gateway.allowEscapedSlashes": func(s *ServicePolicySpec) { s.Gateway.AllowEscapedSlashes = true },
+		"spec.gateway.allowUnderscores":    func(s *ServicePolicySpec) { s.Gateway.AllowUnderscores = true },
+		"spec.routes[].timeout: 0s":        func(s *ServicePolicySpec) { s.Routes = []Route{{Timeout: &metav1.Duration{}}} },
+	} {
+		p := public("orders", "shop")
+		change(&p.Spec)
+		expect(t, ValidateServicePolicy(p))
+		if level, got := LevelOf(p); level != 5 || got != want {
+			t.Errorf("got level %d for %q, want 5 for %q", level, got, want)
+		}
+	}
 }
 
 func TestAHostAndPathBelongToOneService(t *testing.T) {

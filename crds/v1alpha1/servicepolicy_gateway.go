@@ -28,6 +28,14 @@ type GatewayRoutes struct {
 	// +optional
 	// +listType=set
 	LanesFrom []string `json:"lanesFrom,omitempty"`
+	// allowEscapedSlashes lets paths contain %2F, which the service gets unchanged. Otherwise gateways refuse such requests. Guards treat
+	// them as writes, and access rules with paths or methods don't allow them.
+	// +optional
+	AllowEscapedSlashes bool `json:"allowEscapedSlashes,omitempty"`
+	// allowUnderscores passes on headers with _ in their names. Otherwise gateways remove them. They always remove those that a server
+	// might take for the user's key or for a header of a proxy, such as x_forwarded_for.
+	// +optional
+	AllowUnderscores bool `json:"allowUnderscores,omitempty"`
 }
 
 // AllPaths returns the paths, or their default.

@@ -25,7 +25,7 @@ type Route struct {
 	// +optional
 	// +listType=atomic
 	Split []Subset `json:"split,omitempty"`
-	// timeout replaces spec.timeouts.request for these calls. A duration of at most 1h.
+	// timeout replaces spec.timeouts.request for these calls. A duration of at most 1h, or 0s for no limit, as streams need.
 	// +optional
 	Timeout *metav1.Duration `json:"timeout,omitempty"`
 	// retries replaces spec.retries for these calls.

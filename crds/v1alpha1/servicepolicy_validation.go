@@ -60,7 +60,7 @@ func validateTraffic(path *field.Path, spec *ServicePolicySpec) field.ErrorList 
 	for i, r := range spec.Routes {
 		path := path.Child("routes").Index(i)
 		errs = slices.Concat(errs, ValidateRouteMatch(path.Child("match"), r.Match), validateSplit(path.Child("split"), r.Split),
-			validateMilliseconds(path.Child("timeout"), r.Timeout), validateRetries(path.Child("retries"), r.Retries),
+			validateRouteTimeout(path.Child("timeout"), r), validateRetries(path.Child("retries"), r.Retries),
 			validateMirror(path.Child("mirror"), r.Mirror, spec.Service), validateFault(path.Child("fault"), r.Fault))
 		if i < len(spec.Routes)-1 && r.Match.All() {
 			errs = append(errs, field.Required(path.Child("match"), "only the last route may match all calls: the first route that matches applies"))
@@ -244,6 +244,16 @@ func validateFault(path *field.Path, f *Fault) field.ErrorList {
 	}
 	return errs
 }
+
+func validateRouteTimeout(path *field.Path, r Route) field.ErrorList {
+	if r.unlimited() {
+		return nil
+	}
+	return validateMilliseconds(path, r.Timeout)
+}
+
+// unlimited reports whether a route switches the timeout off.
+func (r Route) unlimited() bool { return r.Timeout != nil && r.Timeout.Duration == 0 }
 
 // validateMilliseconds checks a duration for data planes, which count in milliseconds and read 0 as no limit.
 func validateMilliseconds(path *field.Path, d *metav1.Duration) field.ErrorList {

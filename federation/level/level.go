@@ -36,6 +36,7 @@
 //   - The feeds of clusters: the settings of Dubbo's providers.
 //   - TrafficShift.spec: checks[].maxMeanLatency.
 //   - The condition Served of Clusters and ServicePolicies.
+//   - ServicePolicy.spec: gateway.allowEscapedSlashes, gateway.allowUnderscores, and the timeout 0s in routes.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

@@ -103,8 +103,12 @@ func percent(n int32) *typev3.FractionalPercent {
 	return &typev3.FractionalPercent{Numerator: uint32(n), Denominator: typev3.FractionalPercent_HUNDRED}
 }
 
-// limitDuration replaces the limit of a whole call.
+// limitDuration replaces the limit of a whole call. 0 removes it.
 func (v View) limitDuration(action *routev3.RouteAction, limit time.Duration) {
+	if limit == 0 {
+		action.Timeout, action.MaxStreamDuration = durationpb.New(0), nil
+		return
+	}
 	if setDuration(action, limit); v.Class.isEnvoy() {
 		action.Timeout = durationpb.New(0) // as in envoyRoutes
 	}

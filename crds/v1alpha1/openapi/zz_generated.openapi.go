@@ -5410,6 +5410,20 @@ func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCal
 							},
 						},
 					},
+					"allowEscapedSlashes": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allowEscapedSlashes lets paths contain %2F, which the service gets unchanged. Otherwise gateways refuse such requests. Guards treat them as writes, and access rules with paths or methods don't allow them.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"allowUnderscores": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allowUnderscores passes on headers with _ in their names. Otherwise gateways remove them. They always remove those that a server might take for the user's key or for a header of a proxy, such as x_forwarded_for.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"hosts", "port"},
 			},
@@ -7189,7 +7203,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_Route(ref common.ReferenceCallback) c
 					},
 					"timeout": {
 						SchemaProps: spec.SchemaProps{
-							Description: "timeout replaces spec.timeouts.request for these calls. A duration of at most 1h.",
+							Description: "timeout replaces spec.timeouts.request for these calls. A duration of at most 1h, or 0s for no limit, as streams need.",
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
