@@ -110,12 +110,14 @@ func rulesOf(declared []catalog.Rules) *permitpb.RulesResponse {
 	for _, d := range declared {
 		r := &permitpb.Rules{Unitization: d.Unitization, Shards: uint32(d.Spec.Shards)}
 		if key := d.Spec.Key; key != nil {
-			r.Header, r.SkipDigits = key.Header, uint32(key.SkipDigits)
+			r.Header, r.SkipDigits, r.KeyForm = key.Header, uint32(key.SkipDigits), string(key.Form)
 			switch key.Function {
 			case v1alpha1.KeyLastDigits:
 				r.Function = permitpb.KeyFunction_KEY_FUNCTION_LAST_DIGITS
 			case v1alpha1.KeyModulo:
 				r.Function = permitpb.KeyFunction_KEY_FUNCTION_MODULO
+			case v1alpha1.KeyCRC32:
+				r.Function = permitpb.KeyFunction_KEY_FUNCTION_CRC32
 			}
 		}
 		for _, o := range d.Spec.Overrides {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 
@@ -29,9 +31,9 @@ func newRouteExplainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain --key KEY",
 		Short: "Show which shard a key belongs to, and which unit and cells serve it now",
-		Long: `Show how Unitizations turn a key into a shard (by an override, the last digits, or modulo), and which unit owns that shard
+		Long: `Show how Unitizations turn a key into a shard (by an override, the last digits, modulo, or CRC-32), and which unit owns that shard
 now, with its range, active cells, state, and the epoch since which it does. Without --unitization, the command uses all
-Unitizations that have a key.`,
+Unitizations that accept the key.`,
 		Args: cli.ExactArgs(),
 		PreRunE: func(*cobra.Command, []string) error {
 			if key == "" {
@@ -40,7 +42,7 @@ Unitizations that have a key.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&unitization, "unitization", "", "the `name` of a Unitization (default: all that have a key)")
+	cmd.Flags().StringVar(&unitization, "unitization", "", "the `name` of a Unitization (default: all that accept the key)")
 	cmd.Flags().StringVar(&key, "key", "", "the sharding `key`, as requests contain it")
 	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, _ []string) ([]route.Explanation, error) {
 		list, err := c.Unitizations().List(cmd.Context(), metav1.ListOptions{})
@@ -51,21 +53,26 @@ Unitizations that have a key.`,
 	}, writeExplanations)
 }
 
-// explainAll explains the key for one Unitization, or for all that have a key.
+// explainAll explains the key for one Unitization, or for all that accept it.
 func explainAll(all []v1alpha1.Unitization, name, key string) (explanations []route.Explanation, err error) {
+	var refusals []error
 	for i := range all {
 		u := &all[i]
 		if name != "" && u.Name != name || name == "" && u.Spec.Key == nil {
 			continue
 		}
 		e, err := explain(u, key)
+		if _, refused := errors.AsType[*route.KeyError](err); refused {
+			refusals = append(refusals, err)
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
 		explanations = append(explanations, e)
 	}
 	if len(explanations) == 0 {
-		return nil, fmt.Errorf("unitization %q doesn't exist, or has no key: see kubectl get unitizations", name)
+		return nil, cmp.Or(errors.Join(refusals...), fmt.Errorf("unitization %q doesn't exist, or has no key: see kubectl get unitizations", name))
 	}
 	return explanations, nil
 }
@@ -84,9 +91,9 @@ func writeExplanations(out io.Writer, explanations []route.Explanation) error {
 func explain(u *v1alpha1.Unitization, key string) (route.Explanation, error) {
 	rules := route.Rules{Unitization: u.Name, Shards: int(u.Spec.Shards), Overrides: map[string]int{}}
 	if k := u.Spec.Key; k != nil {
-		rules.Header, rules.Skip = k.Header, int(k.SkipDigits)
+		rules.Header, rules.Skip, rules.Form = k.Header, int(k.SkipDigits), route.Form(k.Form)
 		rules.Function = map[v1alpha1.KeyFunction]route.Function{
-			v1alpha1.KeyLastDigits: route.LastDigits, v1alpha1.KeyModulo: route.Modulo,
+			v1alpha1.KeyLastDigits: route.LastDigits, v1alpha1.KeyModulo: route.Modulo, v1alpha1.KeyCRC32: route.CRC32,
 		}[k.Function]
 	}
 	for _, o := range u.Spec.Overrides {

@@ -35,6 +35,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.capacity", func(o Object) bool { return o.(*ServicePolicy).Spec.Capacity != nil }},
 	},
 	KindUnitization: {
+		{5, "spec.key.function: CRC32", hashesKeys},
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
 	},

@@ -69,6 +69,8 @@ const (
 	KeyLastDigits KeyFunction = "LastDigits"
 	// KeyModulo uses a decimal id of any length, modulo the number of shards.
 	KeyModulo KeyFunction = "Modulo"
+	// KeyCRC32 uses the CRC-32 of the key's text, as zlib computes it, modulo the number of shards. It needs a form.
+	KeyCRC32 KeyFunction = "CRC32"
 )
 
 // ShardingKey says how requests are mapped to shards.
@@ -76,11 +78,15 @@ type ShardingKey struct {
 	// header is the name of the gRPC metadata or HTTP header that contains the key, in lower case, such as x-user-id.
 	Header string `json:"header"`
 	// function maps the key to a shard. LastDigits uses the last digits of a decimal id; Modulo uses the id modulo the number of
-	// shards.
+	// shards; CRC32 is for ids that aren't decimal.
 	Function KeyFunction `json:"function"`
 	// skipDigits is how many digits at the end of the key LastDigits skips.
 	// +optional
 	SkipDigits int32 `json:"skipDigits,omitempty"`
+	// form is the canonical spelling of keys. Requests with another spelling are refused. It is required for CRC32; otherwise it must be
+	// absent.
+	// +optional
+	Form KeyForm `json:"form,omitempty"`
 }
 
 // KeyOverride maps one key to another shard.

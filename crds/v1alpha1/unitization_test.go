@@ -27,6 +27,10 @@ func overrides(all ...KeyOverride) edit {
 	return func(s *UnitizationSpec) { s.Overrides = all }
 }
 
+func form(f KeyForm) edit {
+	return func(s *UnitizationSpec) { s.Key.Form = f }
+}
+
 func shards(n int32) edit {
 	return func(s *UnitizationSpec) {
 		s.Shards, s.Key.Function, s.Units[1].Shards = n, KeyModulo, []ShardRange{{From: 50, To: n - 1}}
@@ -63,6 +67,13 @@ func TestValidateUnitization(t *testing.T) {
 			"may not be more than 256 bytes"}}},
 		"unknown function": {users(key("x", "Hash", 0)), []mistake{{"spec.key.function", "Hash",
 			`supported values: "LastDigits", "Modulo"`}}},
+		"UUIDs":          {users(key("x", KeyCRC32, 0), form(KeyFormUUID)), nil},
+		"no form":        {users(key("x", KeyCRC32, 0)), []mistake{{"spec.key.form", "", `"Lowercase", "UUID"`}}},
+		"form of modulo": {users(key("x", KeyModulo, 0), form(KeyFormHex)), []mistake{{"spec.key.form", "Hex", "it is for CRC32"}}},
+		"digits of CRC32": {users(key("x", KeyCRC32, 1), form(KeyFormHex)), []mistake{{"spec.key.skipDigits", 1,
+			"it is for LastDigits"}}},
+		"override in another spelling": {users(key("x", KeyCRC32, 0), form(KeyFormLowercase), overrides(KeyOverride{Key: "Boss"})), []mistake{
+			{"spec.overrides[0].key", "Boss", "must have the form Lowercase"}}},
 		"no power of ten": {users(shards(128), key("x", KeyLastDigits, 0)), []mistake{{"spec.key.function", "LastDigits",
 			"needs spec.shards to be a power of ten, and it is 128"}}},
 		"18 digits": {users(key("x", KeyLastDigits, 18)), nil},

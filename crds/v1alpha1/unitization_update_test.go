@@ -33,7 +33,7 @@ func TestUnitizationKeepsWhatHolds(t *testing.T) {
 		"shards": {users(shards(200), key("x-user-id", KeyLastDigits, 0)), users(), []mistake{
 			{"spec.shards", 200, `must stay "100"`}}},
 		"key": {users(key("x-user-id", KeyModulo, 0)), users(), []mistake{
-			{"spec.key", &ShardingKey{"x-user-id", KeyModulo, 0},
+			{"spec.key", &ShardingKey{Header: "x-user-id", Function: KeyModulo},
 				`must stay {"header":"x-user-id","function":"LastDigits"}: keys would change their shards`}}},
 		"override added": {users(overrides(KeyOverride{"1", 0})), users(), []mistake{{"spec.overrides[0].key", "1",
 			"must not be added: the key would change its shard"}}},

@@ -39,6 +39,7 @@ func ValidateUnitization(unitization *Unitization) field.ErrorList {
 		return append(errs, field.Invalid(path.Child("shards"), spec.Shards, fmt.Sprintf("must be 1 to %d", MaxShards)))
 	}
 	errs = append(errs, validateKey(path, spec)...)
+	errs = append(errs, validateKeyForm(path, spec)...)
 	errs = append(errs, validateKeySources(path.Child("keySources"), spec)...)
 	errs = append(errs, validateOverrides(path.Child("overrides"), spec)...)
 	errs = append(errs, validateUnits(path.Child("units"), spec)...)
@@ -70,12 +71,12 @@ func validateKey(path *field.Path, spec *UnitizationSpec) field.ErrorList {
 		return field.ErrorList{field.Forbidden(path, "must not be set: there is one shard, and every request is for it")}
 	}
 	errs := validateHeader(path.Child("header"), key.Header)
-	errs = append(errs, validateEnum(path.Child("function"), key.Function, KeyLastDigits, KeyModulo)...)
+	errs = append(errs, validateEnum(path.Child("function"), key.Function, KeyLastDigits, KeyModulo, KeyCRC32)...)
 	switch {
 	case key.Function == KeyLastDigits && !powerOfTen(spec.Shards):
 		errs = append(errs, field.Invalid(path.Child("function"), key.Function, fmt.Sprintf(
 			"needs spec.shards to be a power of ten, and it is %d: take Modulo", spec.Shards)))
-	case key.Function == KeyModulo && key.SkipDigits != 0:
+	case (key.Function == KeyModulo || key.Function == KeyCRC32) && key.SkipDigits != 0:
 		errs = append(errs, field.Invalid(path.Child("skipDigits"), key.SkipDigits, "must not be set: it is for LastDigits"))
 	}
 	if key.SkipDigits < 0 || key.SkipDigits > MaxSkipDigits {

@@ -64,15 +64,19 @@ func (c *child) end(signal syscall.Signal) {
 }
 
 func startGuardedShop(t testing.TB) *guardedShop {
+	return startGuardedShopWith(t, v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyModulo}, guardedReads)
+}
+
+func startGuardedShopWith(t testing.TB, key v1alpha1.ShardingKey, reads []string) *guardedShop {
 	s := &guardedShop{shop: &shop{estate: startEstate(t)}, journal: filepath.Join(t.TempDir(), "journal")}
 	cells := []v1alpha1.Cell{{Center: center}}
 	users := &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: v1alpha1.UnitizationSpec{
-		Shards: 21, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyModulo}, Guard: true,
+		Shards: 21, Key: &key, Guard: true,
 		Units: []v1alpha1.Unit{
 			{Name: "rz01", Cells: cells, Shards: []v1alpha1.ShardRange{{From: 0, To: 19}}},
 			{Name: "rz02", Cells: cells, Shards: []v1alpha1.ShardRange{{From: 20, To: 20}}},
 		},
-		Services: []v1alpha1.ServiceBinding{{Name: "orders", Reads: guardedReads}, {Name: "pay"}},
+		Services: []v1alpha1.ServiceBinding{{Name: "orders", Reads: reads}, {Name: "pay"}},
 	}}
 	until(t, "the estate has the level for reads of HTTP", func() error {
 		_, err := s.operator.Unitizations().Create(s.ctx, users, metav1.CreateOptions{})

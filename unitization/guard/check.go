@@ -26,6 +26,8 @@ type Decision struct {
 	count *count
 	// keep says that the write is admitted with isolation Keep.
 	keep bool
+	// noShard says that Shard means nothing: the request is a read that has none, or that came before the first map.
+	noShard bool
 	// detail explains the reason.
 	detail string
 }
@@ -57,7 +59,7 @@ func (d *Decision) Release() {
 // decide fills in an empty decision. It uses a pointer because a Decision is too large to copy for each request.
 func (g *Guard) decide(d *Decision, s *state, read bool, shards []string) {
 	m := s.own
-	d.Read = read
+	d.Read, d.noShard = read, read && (m == nil || len(shards) == 0 && len(m.index) > 1)
 	if m == nil {
 		if !read {
 			d.Reason, d.detail = NoPermit, "the guard has not received the ownership map of the service yet"

@@ -79,7 +79,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	c := &Client{cfg: cfg, ready: make(chan struct{})}
 	var err error
 	c.rules, err = stream.NewRulesClient(stream.RulesConfig{
-		Peers: cfg.Relays, Take: c.takeRules, Dial: cfg.Dial, Log: cfg.Log,
+		Peers: cfg.Relays, Take: c.takeRules, KeyForms: keyForms(), Dial: cfg.Dial, Log: cfg.Log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("guard client: %w", err)

@@ -165,7 +165,7 @@ func New(cfg Config) (*Guard, error) {
 		return nil, fmt.Errorf("guard: %w", err)
 	}
 	g.rules, err = stream.NewRulesClient(stream.RulesConfig{
-		Peers: cfg.Relays, Take: g.takeRules, Dial: cfg.Dial, Log: cfg.Log,
+		Peers: cfg.Relays, Take: g.takeRules, KeyForms: keyForms(), Dial: cfg.Dial, Log: cfg.Log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("guard: %w", err)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"pentad.dev/pentad/unitization/route"
 	"pentad.dev/pentad/unitization/shed"
 )
 
@@ -17,7 +18,7 @@ const (
 	headerUnit        = "x-pentad-unit"
 )
 
-// Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest decides which requests are reads.
+// Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest and route.Preflight decide which requests are reads.
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
 // invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own.
 func (g *Guard) Handler(next http.Handler) http.Handler {
@@ -31,7 +32,9 @@ func (g *Guard) checkRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := g.state.Load()
 		var d Decision
-		g.decide(&d, s, s.methods.ReadRequest(r.Method, r.URL.RequestURI(), r.Header.Values), r.Header.Values(HeaderShard))
+		target := r.URL.RequestURI()
+		read := s.methods.ReadRequest(r.Method, target, r.Header.Values) || r.ContentLength == 0 && route.Preflight(r.Method, target, r.Header.Values)
+		g.decide(&d, s, read, r.Header.Values(HeaderShard))
 		d.accept()
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {

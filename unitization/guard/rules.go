@@ -12,19 +12,29 @@ import (
 	"pentad.dev/pentad/unitization/route"
 )
 
+// keyForms returns the forms of keys for which guards and clients ask.
+func keyForms() (names []string) {
+	for _, form := range route.Forms() {
+		names = append(names, string(form))
+	}
+	return names
+}
+
 // rulesOf converts the relay's rules to the types of package route.
 func rulesOf(r *permitpb.RulesResponse) []route.Rules {
 	var all []route.Rules
 	for _, in := range r.GetRules() {
 		out := route.Rules{
 			Unitization: in.GetUnitization(), Shards: int(in.GetShards()), Header: in.GetHeader(), Skip: int(in.GetSkipDigits()),
-			Overrides: map[string]int{},
+			Form: route.Form(in.GetKeyForm()), Overrides: map[string]int{},
 		}
 		switch in.GetFunction() {
 		case permitpb.KeyFunction_KEY_FUNCTION_LAST_DIGITS:
 			out.Function = route.LastDigits
 		case permitpb.KeyFunction_KEY_FUNCTION_MODULO:
 			out.Function = route.Modulo
+		case permitpb.KeyFunction_KEY_FUNCTION_CRC32:
+			out.Function = route.CRC32
 		}
 		for key, shard := range maps.All(in.GetOverrides()) {
 			out.Overrides[key] = int(shard)

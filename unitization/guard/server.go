@@ -193,11 +193,14 @@ func (g *Guard) Permission(ctx context.Context) (Permission, bool) {
 }
 
 // Check decides again now, and returns nil or a *Refusal. It decides as for a write, also if the request only reads. It also refuses
-// a write if the shard has moved away and back since the request began.
+// a write if the shard has moved away and back since the request began, and a read whose shard is unknown.
 func (p Permission) Check() error {
 	d := p.guard.still(p.Shard, p.guard.cfg.Clock.Now())
 	if r := d.Refusal(); r != nil {
 		return r
+	}
+	if p.noShard {
+		return &Refusal{Reason: BadShard, Unitization: d.Unitization, Shard: -1, Detail: "the request was admitted as a read without a shard, so it may not write"}
 	}
 	if d.Since != p.Since && !p.Read {
 		return &Refusal{

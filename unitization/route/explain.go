@@ -11,7 +11,7 @@ type Explanation struct {
 	// Header is the header that carries the key. It is empty if there is only one shard.
 	Header string `json:"header,omitempty"`
 	Key    string `json:"key,omitempty"`
-	// Rule is the rule that applied: override, lastDigits, modulo or singleShard.
+	// Rule is the rule that applied: override, lastDigits, modulo, crc32 or singleShard.
 	Rule string `json:"rule"`
 	// Detail explains the rule in words.
 	Detail string `json:"detail"`
@@ -63,6 +63,9 @@ func (t *Table) decided(key string, shard int) (rule, detail string) {
 	}
 	if _, ok := t.overrides[key]; ok {
 		return "override", fmt.Sprintf("an override gives key %s shard %d", key, shard)
+	}
+	if t.form != "" {
+		return "crc32", fmt.Sprintf("the key's CRC-32 is %d, and that modulo %d is %d", checksum(key), t.shards, shard)
 	}
 	if t.digits == 0 {
 		return "modulo", fmt.Sprintf("%s modulo %d is %d", key, t.shards, shard)

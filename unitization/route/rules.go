@@ -16,6 +16,8 @@ const (
 	LastDigits Function = iota + 1
 	// Modulo uses the remainder of a decimal key divided by Shards.
 	Modulo
+	// CRC32 uses the remainder of the key's CRC-32 (IEEE, as in zlib) divided by Shards. The key must have the Form.
+	CRC32
 )
 
 // String returns the name that a Unitization's spec uses.
@@ -25,6 +27,8 @@ func (f Function) String() string {
 		return "LastDigits"
 	case Modulo:
 		return "Modulo"
+	case CRC32:
+		return "CRC32"
 	}
 	return fmt.Sprintf("Function(%d)", int(f))
 }
@@ -43,6 +47,8 @@ type Rules struct {
 	Overrides map[string]int
 	// Services lists the services of the units. A service belongs to at most one Unitization.
 	Services []Service
+	// Form is the spelling of the keys of CRC32.
+	Form Form
 }
 
 // Service is a service with its methods that only read.
@@ -82,6 +88,8 @@ func (r Rules) Validate() error {
 		switch {
 		case key == "":
 			return wrong(field, shard, "the key must not be empty")
+		case spellings[r.Form] != nil && !spellings[r.Form].accepts(key):
+			return wrong(field, shard, "the key must be "+r.Form.Description())
 		case shard < 0 || shard >= r.Shards:
 			return wrong(field, shard, fmt.Sprintf("must be 0 to %d", r.Shards-1))
 		}
@@ -104,8 +112,12 @@ func (r Rules) validateKey(wrong func(string, any, string) error) error {
 	switch {
 	case r.Header == "" || r.Header != strings.ToLower(r.Header):
 		return wrong("header", fmt.Sprintf("%q", r.Header), "must be a header's name in lower case")
-	case r.Function != LastDigits && r.Function != Modulo:
-		return wrong("function", r.Function, "must be LastDigits or Modulo")
+	case r.Function != LastDigits && r.Function != Modulo && r.Function != CRC32:
+		return wrong("function", r.Function, "must be LastDigits or Modulo for decimal keys, or CRC32")
+	case r.Function == CRC32 && spellings[r.Form] == nil:
+		return wrong("form", fmt.Sprintf("%q", r.Form), fmt.Sprintf("must be one of %v", Forms()))
+	case r.Function != CRC32 && r.Form != "":
+		return wrong("form", r.Form, "is for CRC32 only")
 	case r.Function == LastDigits && zeros(r.Shards) == 0:
 		return wrong("shards", r.Shards, "must be a power of ten for LastDigits")
 	case r.Skip < 0:

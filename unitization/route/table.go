@@ -1,6 +1,9 @@
 package route
 
-import "fmt"
+import (
+	"fmt"
+	"hash/crc32"
+)
 
 // Tables holds the compiled rules of several Unitizations. They are found by the name of a service.
 type Tables struct {
@@ -42,7 +45,9 @@ type Table struct {
 	name   string
 	header string
 	shards uint64
-	// digits is the number of digits that LastDigits uses. With 0, the function is Modulo.
+	// form is empty unless the function is CRC32.
+	form Form
+	// digits is the number of digits that LastDigits uses. It is 0 for the other functions.
 	digits, skip int
 	overrides    map[string]int
 	methods      map[string]*Methods
@@ -53,7 +58,7 @@ func CompileTable(r Rules) (*Table, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
-	t := &Table{name: r.Unitization, header: r.Header, shards: uint64(r.Shards), methods: map[string]*Methods{}}
+	t := &Table{name: r.Unitization, header: r.Header, shards: uint64(r.Shards), form: r.Form, methods: map[string]*Methods{}}
 	if r.Shards > 1 && r.Function == LastDigits {
 		t.digits, t.skip = zeros(r.Shards), r.Skip
 	}
@@ -99,20 +104,34 @@ func (t *Table) Shard(key string) (int, error) {
 			return shard, nil
 		}
 	}
-	if t.digits > 0 {
+	switch {
+	case t.digits > 0:
 		if shard, ok := lastDigits(key, t.skip, t.digits); ok {
 			return shard, nil
 		}
-	} else if shard, ok := remainder(key, t.shards); ok {
-		return int(shard), nil
+	case t.form == "":
+		if shard, ok := remainder(key, t.shards); ok {
+			return int(shard), nil
+		}
+	case spellings[t.form].accepts(key):
+		return int(checksum(key) % t.shards), nil
 	}
-	return 0, &KeyError{Unitization: t.name, Header: t.header, Key: key}
+	return 0, &KeyError{Unitization: t.name, Header: t.header, Key: key, Form: t.form}
 }
 
+func checksum(key string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(key))) }
+
 // KeyError reports a key that can't be mapped to a shard.
-type KeyError struct{ Unitization, Header, Key string }
+type KeyError struct {
+	Unitization, Header, Key string
+	// Form is the spelling that the key must have. It is empty if keys are decimal.
+	Form Form
+}
 
 func (e *KeyError) Error() string {
+	if e.Form != "" {
+		return fmt.Sprintf("key of unitization %q (header %s): %.80q: must be %s", e.Unitization, e.Header, e.Key, e.Form.Description())
+	}
 	if e.Key == "" {
 		return fmt.Sprintf("key of unitization %q (header %s): is empty: must be a decimal id, as in 1203456",
 			e.Unitization, e.Header)

@@ -54,7 +54,7 @@ func Front(services []catalog.Public) ([]Resource, error) {
 			}
 		}
 	}
-	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(keyTables(keyed) + laneTable(services) + frontScript)}})
+	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(keyTables(keyed) + laneTable(services) + readTables(services) + keysScript + frontScript)}})
 	config := &routev3.RouteConfiguration{
 		Name: frontName, IgnorePortInHostMatching: true, TypedPerFilterConfig: map[string]*anypb.Any{filterFront: script},
 	}
@@ -126,7 +126,7 @@ func keyTables(specs map[string]*v1alpha1.UnitizationSpec) string {
 		for _, o := range spec.Overrides {
 			fmt.Fprintf(&out, "[%s]=%d,", luaString(o.Key), o.Shard)
 		}
-		out.WriteString("}},\n")
+		out.WriteString("}" + formFields(spec.Key) + "},\n")
 	}
 	out.WriteString("}\n")
 	return out.String()

@@ -1,5 +1,5 @@
 -- Names the service of a request, and computes its shard as unitization/route does. The tables `unitizations` and `lanes_from`
--- precede this text.
+-- and gatewaykeys.lua precede this text.
 -- Requests come from anywhere, so each pattern here takes linear time.
 
 local longest_key = 256
@@ -54,7 +54,7 @@ function readers.path(_, headers, source, unitization)
     if not segment or wanted ~= "*" and unescape(segment):lower() ~= wanted then return nil end
   end
   local key = unescape((segments() or ""):gsub("%+", "%%2B"))
-  if key:find("^[%a_-]*$") and not unitization.overrides[key] then return nil end -- a word, as in /users/me
+  if is_word(key, unitization) then return nil end
   return key
 end
 
@@ -83,17 +83,8 @@ local function key_of(handle, headers, unitization)
   end
   if not key then return nil, unitization.missing end
   if #key > longest_key then return nil, from.title .. " has more than " .. longest_key .. " bytes" end
-  if key:find("%D") and not unitization.overrides[key] then return nil, from.title .. " must be a decimal id" end
+  if not well_formed(key, unitization) then return nil, from.title .. " must be " .. (unitization.spelling or "a decimal id") end
   return key
-end
-
--- The last digits of a number are its remainder by a power of ten, so this is both LastDigits and Modulo.
-local function shard_of(key, unitization)
-  local shard = 0
-  for i = 1, #key - unitization.skip do
-    shard = (shard * 10 + key:byte(i) - 48) % unitization.shards
-  end
-  return unitization.overrides[key] or shard
 end
 
 -- Returns the binary digits of the numbers in a text.
@@ -134,6 +125,8 @@ function envoy_on_request(handle)
     local key, wrong = key_of(handle, headers, unitization)
     if key then
       headers:replace("x-pentad-shard", tostring(shard_of(key, unitization)))
+    elseif wrong == unitization.missing and needs_no_key(headers, service) then
+      headers:replace("x-pentad-keyless", "read")
     elseif (headers:get("content-type") or ""):sub(1, 16) ~= "application/grpc" then
       -- A gRPC call goes on without a shard, and the service's last route refuses it with a status of gRPC.
       handle:streamInfo():dynamicMetadata():set("pentad.dev", "service", service) -- for metrics and logs

@@ -39,15 +39,19 @@ func Inbound(name string, reads []string) (*anypb.Any, error) {
 		match = also(match, presence("upgrade", false), matching(":path", `/[^/?]+/[^/?]+(?:\?[!-~]*)?`))
 		matches = append(matches, also(match, safeMethod()), also(match, exactly(":method", "POST"), matching("content-type", "application/grpc.*")))
 	}
-	for _, match := range matches {
+	read := func(match *routev3.RouteMatch) *routev3.Route {
 		r := forward(match)
 		r.TypedPerFilterConfig = map[string]*anypb.Any{"pentad.buffer": off, "pentad.guard": off, "pentad.admitted": off}
 		// Only the matches of declared WebSockets take requests for an upgrade.
 		r.GetRoute().UpgradeConfigs = []*routev3.RouteAction_UpgradeConfig{{UpgradeType: "websocket"}}
 		r.GetRoute().IdleTimeout = durationpb.New(0)
 		r.RequestHeadersToRemove = []string{HeaderDeadline}
-		routes = append(routes, r)
+		return r
 	}
+	for _, match := range matches {
+		routes = append(routes, read(match))
+	}
+	routes = slices.Insert(routes, 0, read(preflight()))
 	// Envoy refuses CONNECT on this route. Without one, it would first wait for the end of the request.
 	connect := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_ConnectMatcher_{ConnectMatcher: &routev3.RouteMatch_ConnectMatcher{}}}
 	return pack(&routev3.RouteConfiguration{Name: name, VirtualHosts: []*routev3.VirtualHost{{

@@ -68,6 +68,9 @@ func unitRoute(s *catalog.Service, i int, cells []cellRendering, f *refiner, b *
 	name := portName(s.Name, s.Ports[i])
 	t := unitTable{service: s, port: i, cells: cells, view: f.view}
 	routes, reason := t.routes()
+	if reason == "" {
+		routes = append(routes, t.keyless()...)
+	}
 	last, err := t.refuse(name)
 	if err != nil {
 		b.err = err

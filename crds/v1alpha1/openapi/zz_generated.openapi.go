@@ -7722,11 +7722,11 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShardingKey(ref common.ReferenceCallb
 					},
 					"function": {
 						SchemaProps: spec.SchemaProps{
-							Description: "function maps the key to a shard. LastDigits uses the last digits of a decimal id; Modulo uses the id modulo the number of shards.\n\nPossible enum values:\n - `\"LastDigits\"` uses the last digits of a decimal id: as many digits as the number of shards has zeros. skipDigits are skipped at the end. The number of shards must be a power of ten.\n - `\"Modulo\"` uses a decimal id of any length, modulo the number of shards.",
+							Description: "function maps the key to a shard. LastDigits uses the last digits of a decimal id; Modulo uses the id modulo the number of shards; CRC32 is for ids that aren't decimal.\n\nPossible enum values:\n - `\"CRC32\"` uses the CRC-32 of the key's text, as zlib computes it, modulo the number of shards. It needs a form.\n - `\"LastDigits\"` uses the last digits of a decimal id: as many digits as the number of shards has zeros. skipDigits are skipped at the end. The number of shards must be a power of ten.\n - `\"Modulo\"` uses a decimal id of any length, modulo the number of shards.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
-							Enum:        []interface{}{"LastDigits", "Modulo"},
+							Enum:        []interface{}{"CRC32", "LastDigits", "Modulo"},
 						},
 					},
 					"skipDigits": {
@@ -7734,6 +7734,14 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShardingKey(ref common.ReferenceCallb
 							Description: "skipDigits is how many digits at the end of the key LastDigits skips.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"form": {
+						SchemaProps: spec.SchemaProps{
+							Description: "form is the canonical spelling of keys. Requests with another spelling are refused. It is required for CRC32; otherwise it must be absent.\n\nPossible enum values:\n - `\"CaseSensitive\"` is like Lowercase with both kinds of letters. Use it only if ids that differ in case are different users.\n - `\"Hex\"` is 16 to 256 hexadecimal digits in lower case, such as an ObjectId of MongoDB.\n - `\"Lowercase\"` is up to 256 small ASCII letters, digits and signs of -_.@:|+=, such as a login name.\n - `\"UUID\"` is a UUID in lower case, with its four hyphens.\n - `\"Uppercase\"` is like Lowercase with capital letters, such as a ULID.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"CaseSensitive", "Hex", "Lowercase", "UUID", "Uppercase"},
 						},
 					},
 				},

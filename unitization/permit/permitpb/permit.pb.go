@@ -85,6 +85,7 @@ const (
 	KeyFunction_KEY_FUNCTION_UNSPECIFIED KeyFunction = 0
 	KeyFunction_KEY_FUNCTION_LAST_DIGITS KeyFunction = 1
 	KeyFunction_KEY_FUNCTION_MODULO      KeyFunction = 2
+	KeyFunction_KEY_FUNCTION_CRC32       KeyFunction = 3
 )
 
 // Enum value maps for KeyFunction.
@@ -93,11 +94,13 @@ var (
 		0: "KEY_FUNCTION_UNSPECIFIED",
 		1: "KEY_FUNCTION_LAST_DIGITS",
 		2: "KEY_FUNCTION_MODULO",
+		3: "KEY_FUNCTION_CRC32",
 	}
 	KeyFunction_value = map[string]int32{
 		"KEY_FUNCTION_UNSPECIFIED": 0,
 		"KEY_FUNCTION_LAST_DIGITS": 1,
 		"KEY_FUNCTION_MODULO":      2,
+		"KEY_FUNCTION_CRC32":       3,
 	}
 )
 
@@ -818,7 +821,9 @@ func (x *StorePermit) GetToken() uint64 {
 }
 
 type RulesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key_forms lists the values of Rules.key_form that the receiver knows. It gets no others.
+	KeyForms      []string `protobuf:"bytes,1,rep,name=key_forms,json=keyForms,proto3" json:"key_forms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -851,6 +856,13 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
 	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RulesRequest) GetKeyForms() []string {
+	if x != nil {
+		return x.KeyForms
+	}
+	return nil
 }
 
 // RulesResponse contains all routing rules.
@@ -904,11 +916,13 @@ type Rules struct {
 	Unitization string                 `protobuf:"bytes,1,opt,name=unitization,proto3" json:"unitization,omitempty"`
 	Shards      uint32                 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
 	// header is the metadata key that carries the sharding key. It is empty if shards is 1.
-	Header        string            `protobuf:"bytes,3,opt,name=header,proto3" json:"header,omitempty"`
-	Function      KeyFunction       `protobuf:"varint,4,opt,name=function,proto3,enum=pentad.permit.v1.KeyFunction" json:"function,omitempty"`
-	SkipDigits    uint32            `protobuf:"varint,5,opt,name=skip_digits,json=skipDigits,proto3" json:"skip_digits,omitempty"`
-	Overrides     map[string]uint32 `protobuf:"bytes,6,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	Services      []*Service        `protobuf:"bytes,7,rep,name=services,proto3" json:"services,omitempty"`
+	Header     string            `protobuf:"bytes,3,opt,name=header,proto3" json:"header,omitempty"`
+	Function   KeyFunction       `protobuf:"varint,4,opt,name=function,proto3,enum=pentad.permit.v1.KeyFunction" json:"function,omitempty"`
+	SkipDigits uint32            `protobuf:"varint,5,opt,name=skip_digits,json=skipDigits,proto3" json:"skip_digits,omitempty"`
+	Overrides  map[string]uint32 `protobuf:"bytes,6,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Services   []*Service        `protobuf:"bytes,7,rep,name=services,proto3" json:"services,omitempty"`
+	// key_form is the canonical spelling of the keys of KEY_FUNCTION_CRC32, as in UUID.
+	KeyForm       string `protobuf:"bytes,8,opt,name=key_form,json=keyForm,proto3" json:"key_form,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +1004,13 @@ func (x *Rules) GetServices() []*Service {
 		return x.Services
 	}
 	return nil
+}
+
+func (x *Rules) GetKeyForm() string {
+	if x != nil {
+		return x.KeyForm
+	}
+	return ""
 }
 
 // Service is a service of the units.
@@ -1105,10 +1126,11 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\vStorePermit\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\x04R\x05token\"\x0e\n" +
-	"\fRulesRequest\">\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\"+\n" +
+	"\fRulesRequest\x12\x1b\n" +
+	"\tkey_forms\x18\x01 \x03(\tR\bkeyForms\">\n" +
 	"\rRulesResponse\x12-\n" +
-	"\x05rules\x18\x01 \x03(\v2\x17.pentad.permit.v1.RulesR\x05rules\"\xf0\x02\n" +
+	"\x05rules\x18\x01 \x03(\v2\x17.pentad.permit.v1.RulesR\x05rules\"\x8b\x03\n" +
 	"\x05Rules\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x16\n" +
@@ -1117,7 +1139,8 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\vskip_digits\x18\x05 \x01(\rR\n" +
 	"skipDigits\x12D\n" +
 	"\toverrides\x18\x06 \x03(\v2&.pentad.permit.v1.Rules.OverridesEntryR\toverrides\x125\n" +
-	"\bservices\x18\a \x03(\v2\x19.pentad.permit.v1.ServiceR\bservices\x1a<\n" +
+	"\bservices\x18\a \x03(\v2\x19.pentad.permit.v1.ServiceR\bservices\x12\x19\n" +
+	"\bkey_form\x18\b \x01(\tR\akeyForm\x1a<\n" +
 	"\x0eOverridesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"R\n" +
@@ -1131,11 +1154,12 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\fHOLDER_GUARD\x10\x01\x12\x10\n" +
 	"\fHOLDER_STORE\x10\x02\x12\x10\n" +
 	"\fHOLDER_RELAY\x10\x03\x12\x10\n" +
-	"\fHOLDER_AGENT\x10\x04*b\n" +
+	"\fHOLDER_AGENT\x10\x04*z\n" +
 	"\vKeyFunction\x12\x1c\n" +
 	"\x18KEY_FUNCTION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18KEY_FUNCTION_LAST_DIGITS\x10\x01\x12\x17\n" +
-	"\x13KEY_FUNCTION_MODULO\x10\x022\xa0\x01\n" +
+	"\x13KEY_FUNCTION_MODULO\x10\x02\x12\x16\n" +
+	"\x12KEY_FUNCTION_CRC32\x10\x032\xa0\x01\n" +
 	"\aPermits\x12I\n" +
 	"\x04Hold\x12\x1d.pentad.permit.v1.HoldRequest\x1a\x1e.pentad.permit.v1.HoldResponse(\x010\x01\x12J\n" +
 	"\x05Rules\x12\x1e.pentad.permit.v1.RulesRequest\x1a\x1f.pentad.permit.v1.RulesResponse0\x01B/Z-pentad.dev/pentad/unitization/permit/permitpbb\x06proto3"

@@ -14,16 +14,13 @@ import (
 )
 
 // Rules sends the routing rules, and sends them again when they change.
-func (s *Server) Rules(_ *permitpb.RulesRequest, stream grpc.ServerStreamingServer[permitpb.RulesResponse]) error {
+func (s *Server) Rules(request *permitpb.RulesRequest, stream grpc.ServerStreamingServer[permitpb.RulesResponse]) error {
 	if s.cfg.Rules == nil {
 		return status.Error(codes.Unimplemented, "this process has no routing rules: get them from a relay")
 	}
 	for {
 		rules, changed := s.cfg.Rules()
-		if rules == nil {
-			rules = &permitpb.RulesResponse{}
-		}
-		if err := stream.Send(rules); err != nil {
+		if err := stream.Send(rulesFor(request.GetKeyForms(), rules)); err != nil {
 			return err
 		}
 		select {
@@ -40,6 +37,8 @@ type RulesConfig struct {
 	Peers []Peer
 	// Take receives all rules whenever they have changed, from one goroutine. Required.
 	Take func(*permitpb.RulesResponse)
+	// KeyForms lists the forms of keys that Take knows. Rules with other forms arrive with a header that no request can have.
+	KeyForms []string
 	// Timeout is how long the first answer of a relay may take. With 0, it is 1.5 seconds.
 	Timeout time.Duration
 	// Dial may be nil.
@@ -107,7 +106,7 @@ func (c *RulesClient) follow(ctx context.Context, p Peer) error {
 	defer cancel(nil)
 	slow := time.AfterFunc(c.cfg.Timeout, func() { cancel(errSilent) })
 	defer slow.Stop()
-	stream, err := permitpb.NewPermitsClient(conn).Rules(ctx, &permitpb.RulesRequest{})
+	stream, err := permitpb.NewPermitsClient(conn).Rules(ctx, &permitpb.RulesRequest{KeyForms: c.cfg.KeyForms})
 	if err != nil {
 		return err
 	}

@@ -168,6 +168,27 @@ resources:
                 name: owner
         timeout: 0s
     - match:
+        headers:
+        - name: x-pentad-keyless
+          present_match: true
+        prefix: ""
+      name: orders:http
+      request_headers_to_remove:
+      - x-pentad-keyless
+      route:
+        inline_cluster_specifier_plugin:
+          extension:
+            name: envoy.router.cluster_specifier_plugin.priority_group
+            typed_config:
+              '@type': type.googleapis.com/envoy.extensions.router.cluster_specifiers.priority_group.v3.PriorityGroupClusterSpecifier
+              override_metadata_namespace: pentad.dev.retry
+              priority_groups:
+              - clusters:
+                - cluster_name: orders:http/rz01.hz-a
+                  weight: 1
+                name: owner
+        timeout: 0s
+    - match:
         grpc: {}
         headers:
         - name: x-pentad-shard
@@ -267,6 +288,11 @@ resources:
           }, missing = "the request needs the key of its user in the header x-user-id or the cookie uid or the query uid or the path /api/*/Users/{key} or the claim sub", overrides = {["42"]=7,["\034]=1} --\092\010\229\188\160"]=8,}},
           }
           local lanes_from = {
+          }
+          local preflight_has = {"origin", "access-control-request-method"}
+          local preflight_lacks = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url", "x-pentad-shard", "authorization", "cookie", "content-type", "transfer-encoding", "upgrade"}
+          local override_headers = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url"}
+          local reads = {
           }
           -- gatewayfront.lua
   virtual_hosts:

@@ -376,6 +376,11 @@ resources:
           }
           local lanes_from = {
           }
+          local preflight_has = {"origin", "access-control-request-method"}
+          local preflight_lacks = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url", "x-pentad-shard", "authorization", "cookie", "content-type", "transfer-encoding", "upgrade"}
+          local override_headers = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url"}
+          local reads = {
+          }
           -- gatewayfront.lua
   virtual_hosts:
   - domains:

@@ -643,6 +643,55 @@ resources:
           key: content-type
           value: application/json
     - match:
+        headers:
+        - name: x-pentad-keyless
+          present_match: true
+        prefix: /grpc.health.v1.Health/
+      name: orders:grpc
+      request_headers_to_remove:
+      - x-pentad-keyless
+      route:
+        inline_cluster_specifier_plugin:
+          extension:
+            name: envoy.router.cluster_specifier_plugin.priority_group
+            typed_config:
+              '@type': type.googleapis.com/envoy.extensions.router.cluster_specifiers.priority_group.v3.PriorityGroupClusterSpecifier
+              override_metadata_namespace: pentad.dev.retry
+              priority_groups:
+              - clusters:
+                - cluster_name: orders:grpc/rz01.hz-a
+                  weight: 1
+                name: owner
+        timeout: 0s
+    - match:
+        headers:
+        - name: x-pentad-keyless
+          present_match: true
+        prefix: ""
+      name: orders:grpc
+      request_headers_to_add:
+      - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+        header:
+          key: x-pentad-importance
+          value: "4"
+      request_headers_to_remove:
+      - x-pentad-keyless
+      route:
+        inline_cluster_specifier_plugin:
+          extension:
+            name: envoy.router.cluster_specifier_plugin.priority_group
+            typed_config:
+              '@type': type.googleapis.com/envoy.extensions.router.cluster_specifiers.priority_group.v3.PriorityGroupClusterSpecifier
+              override_metadata_namespace: pentad.dev.retry
+              priority_groups:
+              - clusters:
+                - cluster_name: orders:grpc/rz01.hz-a
+                  weight: 750000
+                - cluster_name: orders:grpc|shed=4
+                  weight: 250000
+                name: owner
+        timeout: 0s
+    - match:
         grpc: {}
         headers:
         - name: x-pentad-shard
@@ -735,6 +784,11 @@ resources:
           local unitizations = {
           }
           local lanes_from = {
+          }
+          local preflight_has = {"origin", "access-control-request-method"}
+          local preflight_lacks = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url", "x-pentad-shard", "authorization", "cookie", "content-type", "transfer-encoding", "upgrade"}
+          local override_headers = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url"}
+          local reads = {
           }
           -- gatewayfront.lua
   virtual_hosts:
