@@ -156,6 +156,7 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if err := p.addRegistries(); err != nil {
 		return nil, err
 	}
+	metrics.MustRegister(p.registries.Collector())
 	p.addShifts(metrics)
 	if replica != nil {
 		p.imports = imports.New(imports.Config{

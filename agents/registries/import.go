@@ -15,7 +15,7 @@ import (
 
 // importing is a running import.
 type importing struct {
-	// from is the part of the spec that it depends on, and allowed are the addresses that its health checks may connect to.
+	// from is the part of the spec that it depends on, and allowed are the restricted addresses that health checks and host names may use.
 	from    v1alpha1.RegistrySpec
 	allowed outbound.AllowList
 	// reader is nil if err says why there is none.
@@ -46,7 +46,8 @@ func (r *runner) reconcileImport(ctx context.Context, object *v1alpha1.Registry,
 	switch i := r.importing; {
 	case i == nil:
 		r.importing = r.startImport(ctx, object)
-	case !reflect.DeepEqual(i.from, from), from.Import.HealthChecks && access.refusal == "" && !slices.Equal(i.allowed, access.allowed):
+	case !reflect.DeepEqual(i.from, from),
+		(from.Import.HealthChecks || from.Import.ResolveHostNames) && access.refusal == "" && !slices.Equal(i.allowed, access.allowed):
 		i.stop()
 		r.importing = r.startImport(ctx, object)
 	case renewed && i.reader != nil:
@@ -61,7 +62,7 @@ func (r *runner) startImport(ctx context.Context, object *v1alpha1.Registry) *im
 	if i.err = err; err == nil {
 		i.reader, i.err = reader.New(reader.Config{
 			Name: r.name, Estate: r.cfg.Estate, Cluster: r.cfg.Cluster, Spec: &object.Spec, Open: r.opener(adapter, &object.Spec),
-			Grace: adapter.Grace, Pace: r.cfg.Pace, Allow: i.allowed, Log: r.cfg.Log,
+			Grace: adapter.Grace, Pace: r.cfg.Pace, Allow: i.allowed, Lookup: r.cfg.Network.Lookup, Log: r.cfg.Log,
 		})
 	}
 	// A Registry that can't be read has a source too. Otherwise the agent would empty its feed.
@@ -110,7 +111,7 @@ func (r *runner) importReport() *modelpb.ImportReport {
 	case fed.Stopped:
 		report.State, report.Error = modelpb.RegistryState_REGISTRY_STATE_FAILED, limited(fed.Error)
 	case fed.Answered && read.Connected:
-		report.State = modelpb.RegistryState_REGISTRY_STATE_SYNCED
+		report.State, report.Error = modelpb.RegistryState_REGISTRY_STATE_SYNCED, limited(read.Mismatch)
 	}
 	return report
 }

@@ -3,9 +3,12 @@ package registries
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"sync/atomic"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -187,4 +190,33 @@ func TestOnlyTheActiveReplicaWrites(t *testing.T) {
 	}
 	active.Store(true)
 	m.written(1, "")
+}
+
+func TestMetricsShowEachDirectionUntilItsRegistryIsRemoved(t *testing.T) {
+	m, metrics := newMember(t), prometheus.NewRegistry()
+	m.start()
+	metrics.MustRegister(m.manager.Collector())
+	gathered := func() any {
+		families, err := metrics.Gather()
+		check(t, err)
+		var series []string
+		for _, family := range families {
+			for _, metric := range family.GetMetric() {
+				text := family.GetName()
+				for _, label := range metric.GetLabel() {
+					text += " " + label.GetValue()
+				}
+				series = append(series, fmt.Sprint(text, " ", metric.GetGauge().GetValue()))
+			}
+		}
+		return series
+	}
+	m.offer("192.0.2.7:80", "192.0.2.8:80")
+	m.declare(imported("old", exports, func(s *v1alpha1.RegistrySpec) { s.Import.Services = []string{"order"} }))
+	m.imports("old", `Empty spec.import.services: no service matches "order", and the registry has "orders"`)
+	for _, want := range []string{"state import old Empty 1", "state export old Synced 1", "exported_entries old 2", "pending_writes old 0", "left_out old 0"} {
+		m.until("pentad_agent_registry_"+want, gathered)
+	}
+	m.declare()
+	m.until("[]", gathered)
 }

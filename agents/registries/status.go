@@ -27,10 +27,10 @@ type Direction struct {
 
 func statusOf(report *modelpb.RegistryReport) (s Status) {
 	if i := report.GetImport(); i != nil {
-		s.Import = &Direction{State: model.RegistryStateName(i.GetState()), Error: i.GetError(), LeftOut: i.GetLeftOut()}
+		s.Import = &Direction{State: model.ImportStateName(i), Error: i.GetError(), LeftOut: i.GetLeftOut()}
 	}
 	if e := report.GetExport(); e != nil {
-		s.Export = &Direction{State: model.RegistryStateName(e.GetState()), Error: e.GetError(), Entries: e.GetEntries(), Pending: e.GetPending()}
+		s.Export = &Direction{State: model.ExportStateName(e), Error: e.GetError(), Entries: e.GetEntries(), Pending: e.GetPending()}
 	}
 	return s
 }

@@ -89,6 +89,27 @@ groups:
     annotations:
       summary: "Endpoints of {{ $value }} clusters are withdrawn"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-withdrawn-or-held-back
+  - alert: PentadRegistryNotSynced
+    expr: sum without (state) (pentad_agent_registry_state{state!~"Synced|Purging|Purged"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The {{ $labels.direction }} of Registry {{ $labels.registry }} at {{ $labels.instance }} is not synced"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-registry-is-not-synced
+  - alert: PentadRegistryLeavesOut
+    expr: pentad_agent_registry_left_out > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} leaves out {{ $value }} entries of Registry {{ $labels.registry }}"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-registry-is-not-synced
+  - alert: PentadDNSOutdated
+    expr: pentad_dns_catalog_fresh == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The DNS server {{ $labels.instance }} has no fresh catalog"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-cluster-is-silent
   - alert: PentadSourceFails
     expr: pentad_agent_source_failing == 1
     for: 1m

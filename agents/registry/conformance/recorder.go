@@ -91,7 +91,7 @@ func (r *Recorder) apply(changes []feed.Change) error {
 		for _, slice := range r.slices[service] {
 			listed += len(slice.GetEndpoints())
 		}
-		if listed != len(now) || (r.services[service] == nil) != (listed == 0) {
+		if listed != len(now) || r.services[service] == nil && listed > 0 {
 			return fmt.Errorf("the service %s has %d endpoints at %d addresses, and the record %v", service, listed, len(now), r.services[service])
 		}
 		for address := range was {

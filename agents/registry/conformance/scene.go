@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process/backoff"
+	"pentad.dev/pentad/process/outbound"
 )
 
 // The names of the agent in a Scene.
@@ -46,6 +48,7 @@ type Scene struct {
 	t           testing.TB
 	lacks       Lacks
 	faults      reader.Faults
+	allow       outbound.AllowList
 	broken      writer.Breakage
 	credentials atomic.Pointer[registry.Credentials]
 	spy         spy
@@ -90,6 +93,7 @@ func (s *Scene) Start() {
 	s.Stop()
 	r, err := reader.New(reader.Config{
 		Name: sceneRegistry, Estate: sceneEstate, Cluster: sceneCluster, Spec: &s.Spec, Grace: s.Adapter.Grace, Pace: s.Pace, Faults: s.faults,
+		Allow: s.allow,
 		Open: func() (registry.Client, error) {
 			client, err := s.Adapter.Open(s.Connection())
 			if err != nil {
@@ -225,6 +229,15 @@ func (s *Scene) wantProblem(want string, good func(error) bool) {
 			return fmt.Errorf("the reader reports %v, want %s", err, want)
 		}
 		return nil
+	})
+}
+
+// WantMismatch waits until the reader's message about settings that match nothing contains a text.
+func (s *Scene) WantMismatch(want string) {
+	s.t.Helper()
+	s.Eventually(func() error {
+		got := s.Reader.Status().Mismatch
+		return errorIf(!strings.Contains(got, want), "the reader reports the mismatch %q, want %q", got, want)
 	})
 }
 

@@ -3,6 +3,7 @@ package conformance
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -26,6 +27,8 @@ func sourceChecks() []sourceCheck {
 		{"changes", (*Scene).checkChanges, nil},
 		{"removal", (*Scene).checkRemoval, nil},
 		{"selection", (*Scene).checkSelection, nil},
+		{"typo", (*Scene).checkTypo, nil},
+		{"host names", (*Scene).checkHostNames, func(s Server) bool { return !LacksOf(s).HostNames }},
 		{"colliding names", (*Scene).checkCollision, nil},
 		{"origins", (*Scene).checkOrigins, func(s Server) bool { return !LacksOf(s).Origins }},
 		{"bad entries", (*Scene).checkBadEntries, nil},
@@ -207,6 +210,26 @@ func (s *Scene) checkBadEntries() {
 		s.Server.Deregister(s.t, orders, bad...)
 	}
 	s.wantLeftOut(undecodable)
+}
+
+// checkTypo checks that a misspelt name is reported together with the right one.
+func (s *Scene) checkTypo() {
+	orders := s.register("orders", s.Instance(1))
+	s.Spec.Import.Services = []string{orders + "x"}
+	s.Start()
+	s.WantMismatch(fmt.Sprintf("no service matches %q, and the registry has %q", orders+"x", orders))
+}
+
+// checkHostNames checks that an instance with a host name gets the address that the system's resolver gives.
+func (s *Scene) checkHostNames() {
+	s.Spec.Import.ResolveHostNames, s.allow = true, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	named, resolved := s.Instance(1), s.Instance(1)
+	named.Host, resolved.Host = "localhost", "127.0.0.1"
+	orders := s.register("orders", named, s.Instance(2))
+	s.Start()
+	s.Want(orders, resolved, s.Instance(2))
+	s.Server.Deregister(s.t, orders, named)
+	s.Want(orders, s.Instance(2))
 }
 
 func (s *Scene) wantLeftOut(want int) {

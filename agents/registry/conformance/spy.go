@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/agents/internal/mismatch"
 	"pentad.dev/pentad/agents/registry"
 )
 
@@ -70,6 +71,13 @@ func (c spiedClient) Watch(ctx context.Context, out registry.Observer) error {
 func (c spiedClient) Read(ctx context.Context, service string) ([]registry.Instance, error) {
 	defer c.spy.locked(func() { c.spy.reads[service]++ })
 	return c.Client.Read(ctx, service)
+}
+
+func (c spiedClient) Survey(ctx context.Context) (string, error) {
+	if surveyor, ok := c.Client.(mismatch.Surveyor); ok {
+		return surveyor.Survey(ctx)
+	}
+	return "", nil
 }
 
 func (c spiedClient) Close() {

@@ -2,6 +2,7 @@ package reader_test
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func TestHealthChecksFindADeadInstanceThatTheRegistryKeeps(t *testing.T) {
 	listener = loopback.Listen(t, at.String())
 	defer listener.Close()
 	await(modelpb.EndpointState_ENDPOINT_STATE_READY)
-	if got := h.reader.Status(); got.Unchecked != 1 || state(conformance.Address(refused)) == unhealthy {
+	if got := h.reader.Status(); got.Unchecked != 1 || !strings.Contains(got.Mismatch, "get no check") || state(conformance.Address(refused)) == unhealthy {
 		t.Errorf("got %+v, want the refused address to stay without a check", got)
 	}
 }

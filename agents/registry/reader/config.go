@@ -3,9 +3,11 @@
 package reader
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"time"
 
 	"pentad.dev/pentad/agents/registry"
@@ -38,8 +40,10 @@ type Config struct {
 	// Grace is the adapter's grace, before Pace shortens it. 0: 10 s.
 	Grace time.Duration
 	Pace  registry.Pace
-	// Allow has the loopback, link-local and metadata addresses that health checks may connect to.
+	// Allow has the loopback, link-local and metadata addresses that health checks may connect to, and that host names may have.
 	Allow outbound.AllowList
+	// Lookup resolves the host names of instances, like net.Resolver.LookupNetIP. Nil: the system's resolver.
+	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// Log may be nil.
 	Log    *slog.Logger
 	Faults Faults

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pentad.dev/pentad/agents/internal/mismatch"
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/process/outbound"
@@ -37,6 +38,21 @@ type core struct {
 	// pending are the health checks that the next step starts or stops.
 	pending []check
 
+	// vacancies are by the name of the service. None ends before vacancyEnds. resumedVacant become vacancies in the first step.
+	vacancies     map[string]vacancy
+	vacancyEnds   time.Time
+	resumedVacant []*service
+
+	// hosts are the host names of instances. lookups are the new ones since the last step. failingHosts have addresses that may be outdated.
+	hosts        map[string]*host
+	lookups      []string
+	failingHosts map[string]struct{}
+
+	// others are the native names that the spec doesn't import. survey is what the adapter has found outside its layout.
+	others   map[string]struct{}
+	patterns mismatch.Patterns[*service]
+	survey   string
+
 	entries, endpoints, unchecked int
 	// excess counts the instances that were refused since the last whole answer, because there were too many services.
 	excess int
@@ -56,6 +72,8 @@ type service struct {
 	// entries are sorted by compareEntries, and endpoints by address.
 	entries   []entry
 	endpoints []endpoint
+	// hosts has the host name of each instance that has one, by the id of its entries.
+	hosts map[uint64]*host
 	// slices are indexed by their number.
 	slices []slice
 	// aliases are those in the feed.
@@ -71,12 +89,16 @@ func newCore(cfg Config, m *mapping, jitter func(time.Duration) time.Duration) *
 		mapping: m, faults: cfg.Faults, pace: cfg.Pace, grace: cfg.Pace.Of(cmp.Or(cfg.Grace, defaultGrace)), jitter: jitter,
 		checks: cfg.Spec.Import.HealthChecks, allow: cfg.Allow, limits: limits{MaxServices, MaxInstances, MaxServiceInstances},
 		services: map[string]*service{}, claims: map[string][]*service{}, stale: map[record]struct{}{},
+		vacancies: map[string]vacancy{}, hosts: map[string]*host{}, failingHosts: map[string]struct{}{}, others: map[string]struct{}{},
+		patterns: mismatch.Patterns[*service]{Field: "spec.import.services", Place: "the registry", List: m.patterns},
 	}
 }
 
 // connect begins a new connection. The caller passes its first answer to setWhole before the next step.
 func (c *core) connect(now time.Time) {
-	c.removals = removals{connected: true, graceEnds: now.Add(c.grace), held: map[*service]struct{}{}, doubts: map[*service]*doubt{}}
+	c.removals = removals{
+		connected: true, connectedAt: now, graceEnds: now.Add(c.grace), held: map[*service]struct{}{}, doubts: map[*service]*doubt{},
+	}
 	for _, s := range c.services {
 		for i := range s.entries {
 			s.entries[i].inherited = true
@@ -96,6 +118,7 @@ func (c *core) disconnect() {
 // setWhole sets all services. If the answer is incomplete, the missing services stay as they are (rule 10).
 func (c *core) setWhole(services map[string][]registry.Instance, complete bool) {
 	c.answered, c.excess = true, 0
+	clear(c.others)
 	var added []string
 	if complete || c.faults.TrustIncomplete.Active() {
 		for native := range c.services {
@@ -124,10 +147,12 @@ func (c *core) setService(native string, instances []registry.Instance) {
 	if s == nil {
 		return
 	}
+	s.unfollowAll()
 	entries := make([]entry, 0, len(instances))
 	for _, instance := range instances {
 		if e, ok := c.mapping.entry(instance); ok {
-			entries = append(entries, e)
+			c.follow(s, instance.Host, e)
+			entries = c.expand(entries, instance.Host, e)
 		}
 	}
 	c.entries -= len(s.entries)
@@ -162,9 +187,25 @@ func (c *core) put(native string, instance registry.Instance) {
 	}
 	switch s := c.service(native, 1); {
 	case s == nil:
-	case len(s.entries) >= c.limits.serviceInstances || c.entries >= c.limits.instances:
+	case c.isFull(s):
 		s.excess++
 	default:
+		c.follow(s, instance.Host, e)
+		c.insertEntries(s, instance.Host, e)
+	}
+}
+
+func (c *core) isFull(s *service) bool {
+	return len(s.entries) >= c.limits.serviceInstances || c.entries >= c.limits.instances
+}
+
+// insertEntries adds the entries of one instance.
+func (c *core) insertEntries(s *service, host string, instance entry) {
+	for _, e := range c.expand(nil, host, instance) {
+		if c.isFull(s) {
+			s.excess++
+			continue
+		}
 		i, _ := slices.BinarySearchFunc(s.entries, e, compareEntries)
 		s.entries = slices.Insert(s.entries, i, e)
 		c.entries++
@@ -173,12 +214,16 @@ func (c *core) put(native string, instance registry.Instance) {
 
 // delete removes one instance.
 func (c *core) delete(native, id string) {
-	s := c.service(native, 0)
-	if s == nil {
-		return
+	if s := c.service(native, 0); s != nil {
+		s.unfollow(hash(id))
+		c.removeEntries(s, hash(id))
 	}
-	before, hashed := len(s.entries), hash(id)
-	s.entries = slices.DeleteFunc(s.entries, func(e entry) bool { return e.id == hashed })
+}
+
+// removeEntries removes the entries of one instance.
+func (c *core) removeEntries(s *service, id uint64) {
+	before := len(s.entries)
+	s.entries = slices.DeleteFunc(s.entries, func(e entry) bool { return e.id == id })
 	c.entries -= before - len(s.entries)
 }
 
@@ -189,7 +234,10 @@ func (c *core) service(native string, instances int) *service {
 	s := c.services[key]
 	switch {
 	case s != nil:
-	case instances == 0 || !c.mapping.imports(native):
+	case !c.mapping.imports(native):
+		c.noteOther(key)
+		return nil
+	case instances == 0:
 		return nil
 	case len(c.services) >= c.limits.services:
 		c.excess += instances

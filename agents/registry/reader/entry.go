@@ -36,7 +36,14 @@ const (
 	elsewhere
 	// leftOut: the entry is bad. Its traits say why.
 	leftOut
+	// named: the instance has a host name, and the entry only its port. The core stores the entries that expand makes of it.
+	named
 )
+
+// unused returns an entry that gets no endpoint.
+func unused(id uint64, use use, why string) entry {
+	return entry{id: id, use: use, traits: unique.Make(traits{fault: why})}
+}
 
 // compareEntries sorts by address. Of several entries with one address, the first one becomes the endpoint: a native one before a copy
 // (rule 19), and then the one in the worst state (rule 7).
@@ -93,7 +100,7 @@ type traits struct {
 	labels, aliases, origin string
 	// dubbo is Instance.Dubbo.
 	dubbo string
-	// fault is the reason why an entry is left out.
+	// fault is the reason why an entry is left out, or the network or metadata that puts it elsewhere.
 	fault string
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,10 +28,13 @@ type mapping struct {
 	patterns []string
 	networks []netip.Prefix
 	metadata map[string]string
-	// labels are sorted.
-	labels []string
-	port   *modelpb.Port
-	faults Faults
+	// labels and metadataKeys are sorted.
+	labels, metadataKeys []string
+	hostNames            bool
+	// section is the field with the settings of the registry's type.
+	section string
+	port    *modelpb.Port
+	faults  Faults
 	// valid saves the validation for most instances, because they share their traits.
 	valid map[traits]unique.Handle[traits]
 }
@@ -51,7 +55,11 @@ func newMapping(cfg Config) (*mapping, error) {
 	m := &mapping{
 		estate: cfg.Estate, names: names, patterns: imports.Services, metadata: imports.Clusters[i].Metadata,
 		labels: slices.Compact(slices.Sorted(slices.Values(imports.Labels))), port: portOf(cfg.Spec), faults: cfg.Faults,
-		valid: map[traits]unique.Handle[traits]{},
+		valid: map[traits]unique.Handle[traits]{}, metadataKeys: slices.Sorted(maps.Keys(imports.Clusters[i].Metadata)),
+		hostNames: imports.ResolveHostNames, section: "the layout",
+	}
+	if kind := string(cfg.Spec.Type); kind != "" {
+		m.section = "spec." + strings.ToLower(kind[:1]) + kind[1:]
 	}
 	for j, text := range imports.Clusters[i].Networks {
 		network, err := netip.ParsePrefix(text)
@@ -96,7 +104,7 @@ func (m *mapping) entry(i registry.Instance) (entry, bool) {
 	}
 	e, err := m.convert(i)
 	if err != nil {
-		e = entry{use: leftOut, traits: unique.Make(traits{fault: fmt.Sprintf("instance %.100q: %s", i.ID, printable(err.Error(), maxReason))})}
+		e = unused(0, leftOut, fmt.Sprintf("instance %.100q: %s", i.ID, printable(err.Error(), maxReason)))
 	}
 	e.id = hash(i.ID)
 	return e, true
@@ -108,17 +116,23 @@ func (m *mapping) convert(i registry.Instance) (entry, error) {
 	}
 	address, err := netip.ParseAddr(i.Host)
 	address = address.Unmap()
-	if !m.selects(address, i.Metadata) && !m.faults.NoSelection.Active() {
-		return entry{use: elsewhere}, nil
+	if where := cmp.Or(m.otherMetadata(i.Metadata), m.otherNetwork(address)); where != "" && !m.faults.NoSelection.Active() {
+		return unused(0, elsewhere, where), nil
+	}
+	use := usable
+	if err != nil {
+		use = named
 	}
 	size := 0
 	for key, value := range i.Metadata {
 		size += len(key) + len(value)
 	}
 	switch {
-	case err != nil:
-		return entry{}, fmt.Errorf("the host %.100q must be an IP address; names are not resolved", i.Host)
-	case address.Zone() != "" || address.IsUnspecified() || address.IsMulticast():
+	case use == named && !isHostName(i.Host):
+		return entry{}, fmt.Errorf("the host %.100q must be an IP address or a DNS name", i.Host)
+	case use == named && !m.hostNames:
+		return entry{}, fmt.Errorf("the host %.100q must be an IP address, unless spec.import.resolveHostNames is true", i.Host)
+	case !isOneMachine(address):
 		return entry{}, fmt.Errorf("the host %.100q must be the address of one machine, without a zone", i.Host)
 	case i.Port < 1 || i.Port > 65535:
 		return entry{}, fmt.Errorf("the port %d must be between 1 and 65535", i.Port)
@@ -130,18 +144,34 @@ func (m *mapping) convert(i registry.Instance) (entry, error) {
 	shared, err := m.traits(i)
 	return entry{
 		at: netip.AddrPortFrom(address, uint16(i.Port)), stateUnknown: i.StateUnknown, foreign: len(i.Origin) > 0,
-		traits: shared, weight: uint16(min(i.Weight, model.MaxWeight)), state: state(i.State),
+		traits: shared, weight: uint16(min(i.Weight, model.MaxWeight)), state: state(i.State), use: use,
 	}, err
 }
 
-// selects reports whether an instance may run in this cluster (rule 6). An invalid address may be anywhere, so every agent reports it.
-func (m *mapping) selects(address netip.Addr, metadata map[string]string) bool {
-	for key, want := range m.metadata {
-		if got, ok := metadata[key]; !ok || got != want {
-			return false
+func isOneMachine(address netip.Addr) bool {
+	return address.Zone() == "" && !address.IsUnspecified() && !address.IsMulticast()
+}
+
+// otherMetadata returns the metadata that puts an instance outside this cluster (rule 6), or "".
+func (m *mapping) otherMetadata(metadata map[string]string) string {
+	for _, key := range m.metadataKeys {
+		if got, ok := metadata[key]; !ok {
+			return "no " + key
+		} else if got != m.metadata[key] {
+			return fmt.Sprintf("%s=%.63s", key, got)
 		}
 	}
-	return len(m.networks) == 0 || !address.IsValid() || slices.ContainsFunc(m.networks, func(p netip.Prefix) bool { return p.Contains(address) })
+	return ""
+}
+
+// otherNetwork returns the range around an address outside this cluster (rule 6), or "". An invalid address may be anywhere, so every
+// agent reports it.
+func (m *mapping) otherNetwork(address netip.Addr) string {
+	if len(m.networks) == 0 || !address.IsValid() || slices.ContainsFunc(m.networks, func(p netip.Prefix) bool { return p.Contains(address) }) {
+		return ""
+	}
+	around, _ := address.Prefix(min(address.BitLen()-8, 64))
+	return around.String()
 }
 
 // traits returns the labels, aliases and origin of an instance. A wrong label is an error, because an instance without its label could get

@@ -81,6 +81,7 @@ func followRandom(h *harness, random *rand.Rand) {
 		h.want(name, slices.Collect(maps.Keys(instances))...)
 		count += len(instances)
 	}
+	time.Sleep(24 * time.Hour) // services without endpoints end
 	status := h.reader.Status()
 	h.expect(status.Instances == count && status.Waiting == 0 && status.Services == len(h.feed.Services()), "got %+v, want %d instances", status, count)
 }

@@ -1,10 +1,12 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +35,9 @@ func New(cfg Config) (*Reader, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Lookup == nil {
+		cfg.Lookup = net.DefaultResolver.LookupNetIP
+	}
 	m, err := newMapping(cfg)
 	return &Reader{cfg: cfg, mapping: m, reopen: make(chan struct{}, 1)}, err
 }
@@ -60,6 +65,8 @@ type run struct {
 	running sync.WaitGroup
 	// wake asks for a step.
 	wake chan struct{}
+	// lookups has a value for each running lookup.
+	lookups chan struct{}
 
 	mu   sync.Mutex
 	core *core
@@ -77,7 +84,7 @@ func (r *Reader) Run(ctx context.Context, out source.Sink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	run := &run{
 		cfg: r.cfg, ctx: ctx, checker: vm.NewChecker(r.cfg.Log), wake: make(chan struct{}, 1),
-		core: newCore(r.cfg, r.mapping, jitter), checks: map[target]context.CancelFunc{},
+		core: newCore(r.cfg, r.mapping, jitter), checks: map[target]context.CancelFunc{}, lookups: make(chan struct{}, maxLookups),
 	}
 	defer run.running.Wait()
 	defer cancel()
@@ -131,6 +138,9 @@ func (r *run) step(out source.Sink) (time.Time, error) {
 	for _, c := range did.checks {
 		r.applyCheck(c)
 	}
+	for _, name := range did.lookups {
+		r.running.Go(func() { r.resolve(name) })
+	}
 	trouble := r.trouble()
 	news := fmt.Sprint(trouble) != fmt.Sprint(r.reported)
 	r.reported = trouble
@@ -162,13 +172,7 @@ func (r *run) step(out source.Sink) (time.Time, error) {
 
 // trouble returns the most important problem, or nil. The caller holds the lock.
 func (r *run) trouble() error {
-	err := r.current.failed
-	if err == nil {
-		err = r.current.problem
-	}
-	if err == nil {
-		err = r.core.unanswered
-	}
+	err := cmp.Or(r.current.failed, r.current.problem, r.core.unanswered, r.core.hostsProblem())
 	if r.next != nil && r.next.failed != nil {
 		// The cause is not wrapped: the registry is lost only if the client in use says so.
 		renewal := errors.New("the new credentials are not in use yet: " + r.next.failed.Error())

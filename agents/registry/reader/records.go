@@ -112,7 +112,9 @@ func (c *core) changes(whole bool) ([]feed.Change, error) {
 // message returns the content of a record, or nil if it is deleted.
 func (c *core) message(r record) proto.Message {
 	s := c.owner(r.service)
-	switch {
+	switch v, vacant := c.vacancies[r.service]; {
+	case vacant && r.slice == serviceRecord:
+		return c.mapping.service(r.service, v.native, split(v.aliases), v.createdUnixMs)
 	case s == nil || len(s.endpoints) == 0:
 		return nil
 	case r.slice == serviceRecord:
@@ -175,6 +177,9 @@ func (c *core) resume(last []*feed.Record) {
 		}
 	}
 	for _, s := range byName {
+		if len(s.endpoints) == 0 {
+			c.resumedVacant = append(c.resumedVacant, s)
+		}
 		s.sortEndpoints()
 		slices.SortFunc(s.entries, compareEntries)
 	}

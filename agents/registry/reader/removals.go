@@ -22,7 +22,8 @@ const (
 
 // removals is the state of the missing endpoints during one connection.
 type removals struct {
-	connected bool
+	connected   bool
+	connectedAt time.Time
 	// graceEnds is zero after the grace.
 	graceEnds time.Time
 	// held are the services with a missing endpoint that waits for the end of the grace (rule 11).
@@ -68,6 +69,10 @@ type question struct {
 
 func (c *core) endGrace(now time.Time) {
 	if c.graceEnds.IsZero() || now.Before(c.graceEnds) {
+		return
+	}
+	if c.awaitsHosts(now, true) {
+		c.graceEnds = now.Add(c.pace.Of(time.Second))
 		return
 	}
 	c.graceEnds = time.Time{}
@@ -139,10 +144,10 @@ func (c *core) removeFrom(s *service, confirm bool, now time.Time) (unconfirmed 
 		return true
 	})
 	if len(s.endpoints) < before {
-		c.updateAliases(s)
 		if len(s.endpoints) == 0 {
-			c.stale[record{s.name, serviceRecord}] = struct{}{}
+			c.vacate(s, now)
 		}
+		c.updateAliases(s)
 	}
 	return unconfirmed
 }
@@ -237,7 +242,9 @@ func (c *core) confirm(s *service, q question, instances []registry.Instance) (a
 	present := make(map[netip.AddrPort]bool, len(instances))
 	for _, instance := range instances {
 		e, _ := c.mapping.entry(instance)
-		present[e.at] = true
+		for _, e := range c.expand(nil, instance.Host, e) {
+			present[e.at] = true
+		}
 	}
 	agreed = true
 	for at, since := range q.doubt.since {
@@ -251,7 +258,7 @@ func (c *core) confirm(s *service, q question, instances []registry.Instance) (a
 	return agreed
 }
 
-func (c *core) nextStep() time.Time { return earlier(c.graceEnds, c.nextDue) }
+func (c *core) nextStep() time.Time { return earlier(earlier(c.graceEnds, c.nextDue), c.vacancyEnds) }
 
 // earlier returns the earlier time. A zero time means never.
 func earlier(a, b time.Time) time.Time {

@@ -38,6 +38,10 @@ var rules = []struct {
 	{"bad entries are left out one by one", badEntries, reader.Faults{BadEntrySpoilsService: true}},
 	{"the old client goes on until the new one has read", newClient, reader.Faults{CloseOldClientFirst: true}},
 	{"entries from this estate are dropped", origins, reader.Faults{ImportOwnEntries: true}},
+	{name: "a service outlives its last instance by a day", scenario: vacantService},
+	{name: "settings that match nothing are explained", scenario: typos},
+	{name: "a host name follows DNS", scenario: hostNames},
+	{name: "addresses stay while DNS doesn't answer", scenario: silentDNS},
 	{name: "a name in another cluster counts in a collision", scenario: nameElsewhere},
 	{name: "aliases and the port are in the service", scenario: aliasesAndPort},
 	{name: "two entries at one address are one endpoint", scenario: duplicates},
@@ -200,6 +204,47 @@ func lastEndpoint(h *harness) {
 	time.Sleep(time.Minute)
 	h.want("orders")
 	h.wantProblem(false, "")
+}
+
+func vacantService(h *harness) {
+	h.begin(services{"orders": instances(1)})
+	created := h.feed.Service("orders.default").GetCreatedUnixMs()
+	for what, change := range []func(){
+		func() { h.out.Service("orders", nil) },
+		func() { h.out.Put("orders", instance(1)) },
+		func() { h.out.Service("orders", nil) },
+		func() { h.begin(nil) },
+	} {
+		change()
+		time.Sleep(23 * time.Hour)
+		h.expect(h.feed.Service("orders.default").GetCreatedUnixMs() == created, "after change %d, the service is gone or has a new age", what)
+	}
+	h.want("orders")
+	time.Sleep(2 * time.Hour)
+	h.expect(len(h.feed.Services()) == 0, "got the services %v after a day", h.feed.Services())
+}
+
+func typos(h *harness) {
+	type spec = v1alpha1.RegistryImport
+	site := func(i *registry.Instance) { i.Metadata = map[string]string{"site": "a"} }
+	all := services{"orders": {with(1, site), instance(300)}, "bad": {with(2, func(i *registry.Instance) { i.Port = 0 })}}
+	for want, edit := range map[string]func(*spec){
+		"": func(s *spec) { s.Services, s.Clusters[0].Networks = []string{"ord*"}, []string{"127.1.0.0/24"} },
+		`no service matches "odrers", and the registry has "orders", "bad"`:           func(s *spec) { s.Services = []string{"odrers"} },
+		`no service matches "pay*"`:                                                   func(s *spec) { s.Services = []string{"orders", "pay*"} },
+		`[127.2.0.0/16], and the other instances have "127.1.0.0/24", "127.1.1.0/24"`: func(s *spec) { s.Clusters[0].Networks = []string{"127.2.0.0/16"} },
+		`networks [127.1.11.0/24], and`:                                               func(s *spec) { s.Clusters[0].Networks = []string{"127.1.0.0/24", "127.1.11.0/24"} },
+		`"site=A", and the other instances have "site=a", "no site"`:                  func(s *spec) { s.Clusters[0].Metadata = map[string]string{"site": "A"} },
+		`all instances are left out, for example in service "bad"`:                    func(s *spec) { s.Services = []string{"bad"} },
+	} {
+		h.stop()
+		h.cfg = config()
+		edit(h.cfg.Spec.Import)
+		h.begin(all)
+		time.Sleep(time.Minute)
+		got := h.reader.Status().Mismatch
+		h.expect(strings.Contains(got, want) && (got == "") == (want == ""), "got %q, want %q", got, want)
+	}
 }
 
 func third(h *harness) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/agents/internal/mismatch"
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/process/backoff"
 )
@@ -85,11 +86,13 @@ type watch struct {
 	run       *run
 	session   *session
 	questions chan question
+	// answered gets a value after a whole answer.
+	answered chan struct{}
 }
 
 // watch calls Watch once, and answers the core's questions meanwhile. It always returns an error.
 func (r *run) watch(s *session, client registry.Client) error {
-	w := &watch{run: r, session: s, questions: make(chan question, maxQuestions)}
+	w := &watch{run: r, session: s, questions: make(chan question, maxQuestions), answered: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(s.ctx)
 	var answering sync.WaitGroup
 	defer answering.Wait()
@@ -100,6 +103,9 @@ func (r *run) watch(s *session, client registry.Client) error {
 	})
 	for range maxQuestions {
 		answering.Go(func() { w.answer(ctx, client) })
+	}
+	if surveyor, ok := client.(mismatch.Surveyor); ok {
+		answering.Go(func() { w.survey(ctx, surveyor) })
 	}
 	if err := client.Watch(ctx, w); err != nil {
 		return err
@@ -148,6 +154,7 @@ func (w *watch) Whole(services map[string][]registry.Instance, complete bool) {
 			r.core.connect(time.Now())
 		}
 		r.core.setWhole(services, complete)
+		signal(w.answered)
 	})
 }
 

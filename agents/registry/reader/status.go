@@ -23,7 +23,9 @@ type Status struct {
 	Read, Connected bool
 	// Problem is what the reader last passed to Sink.Problem. It wraps source.ErrLost if the registry doesn't answer.
 	Problem error
-	// Services and Instances count what the feed has.
+	// Mismatch says which settings match nothing, and what the registry has. While Connected, it is never empty if Instances is 0.
+	Mismatch string
+	// Services and Instances count what the feed has, apart from services without endpoints.
 	Services, Instances int
 	// Waiting counts the Instances that the registry no longer has. They wait for the end of the grace, or for a confirmation.
 	Waiting int
@@ -74,6 +76,9 @@ func (c *core) status() Status {
 	})
 	status.Examples = slices.Clone(status.Examples[:min(len(status.Examples), MaxExamples)])
 	status.Collisions = slices.Clone(status.Collisions[:min(len(status.Collisions), MaxExamples)])
+	if c.connected {
+		status.Mismatch = printable(c.mismatch(status), maxProblem)
+	}
 	return status
 }
 

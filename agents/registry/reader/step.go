@@ -16,6 +16,8 @@ type effects struct {
 	// questions are the services to read again. Each needs a call of answer, unless the connection ends first.
 	questions []question
 	checks    []check
+	// lookups are new host names. Each needs calls of resolved, until that returns false.
+	lookups []string
 	// next is the time of the next step if nothing happens before. Zero: none is needed.
 	next time.Time
 }
@@ -26,6 +28,7 @@ func (c *core) step(now time.Time) (effects, error) {
 		return effects{}, nil
 	}
 	c.endGrace(now)
+	c.updateVacancies(now)
 	dirty, before := c.dirty, c.endpoints
 	c.dirty = nil
 	for _, s := range dirty {
@@ -39,10 +42,10 @@ func (c *core) step(now time.Time) (effects, error) {
 	for _, s := range dirty {
 		c.release(s, now)
 	}
-	out := effects{questions: c.questions(now), checks: c.pending}
-	out.next, c.pending = c.nextStep(), nil
+	out := effects{questions: c.questions(now), checks: c.pending, lookups: c.lookups}
+	out.next, c.pending, c.lookups = c.nextStep(), nil, nil
 	// If the feed's last content is unknown, an empty answer could remove all of it. So it waits for the grace (rules 9 and 11).
-	if !c.delivered && !c.resumed && c.endpoints == 0 && (!c.connected || !c.graceEnds.IsZero()) {
+	if !c.delivered && !c.resumed && (c.endpoints == 0 && (!c.connected || !c.graceEnds.IsZero()) || c.awaitsHosts(now, false)) {
 		return out, nil
 	}
 	var err error
@@ -89,6 +92,7 @@ func (c *core) release(s *service, now time.Time) {
 		}
 	}
 	if len(s.entries) == 0 && len(s.endpoints) == 0 {
+		s.unfollowAll()
 		delete(c.services, s.native)
 		c.excess += s.excess
 	}
@@ -116,8 +120,8 @@ func (c *core) update(s *service, now time.Time) {
 			continue
 		}
 		if len(s.endpoints) == 0 {
-			s.createdUnixMs, s.endpoints = now.UnixMilli(), make([]endpoint, 0, s.usable())
-			c.stale[record{s.name, serviceRecord}] = struct{}{}
+			s.endpoints = make([]endpoint, 0, s.usable())
+			c.occupy(s, now)
 		}
 		newAliases = true
 		c.add(s, endpoint{at: e.at, traits: e.traits, weight: e.weight, state: e.state, inherited: e.inherited, slice: s.room(e.traits.Value().ofSlice())})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/agents/internal/mismatch"
 	"pentad.dev/pentad/agents/mirror"
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -34,6 +35,9 @@ type core struct {
 	services map[string]*service
 	// nativeOf has the native name of each service that the export names.
 	nativeOf map[string]string
+	// others are the other services of the catalog.
+	others   map[string]struct{}
+	patterns mismatch.Patterns[string]
 	// entries counts the records of all services, and promised the new entries in their plans.
 	entries, promised int
 
@@ -107,6 +111,8 @@ func newCore(cfg Config, names *registry.Names, l layout) *core {
 		services: map[string]*service{}, nativeOf: map[string]string{}, silent: map[string]bool{},
 		held: map[*service]bool{}, crowded: map[*service]bool{}, removal: removal{waiting: map[entryID]bool{}},
 	}
+	c.others = map[string]struct{}{}
+	c.patterns = mismatch.Patterns[string]{Field: "spec.export.services", Place: "the catalog", List: c.export.Services}
 	c.writes.limit = int(c.export.WritesPerSecond)
 	c.reads.limit = c.writes.limit
 	return c
@@ -141,6 +147,7 @@ func (c *core) take(u mirror.Update) {
 		c.touchAll()
 	}
 	if u.Whole {
+		clear(c.others)
 		for name := range c.nativeOf {
 			c.rename(name, "", false)
 		}
@@ -149,6 +156,9 @@ func (c *core) take(u mirror.Update) {
 		native := ""
 		if s != nil && (registry.Match(c.export.Services, name) || c.cfg.Broken.has(BreakSelection)) {
 			native = c.names.Native(name, s.Details.GetNativeName())
+		}
+		if delete(c.others, name); s != nil && native == "" {
+			c.others[name] = struct{}{}
 		}
 		c.rename(name, native, !u.Whole)
 	}

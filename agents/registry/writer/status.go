@@ -16,7 +16,7 @@ import (
 
 // Status describes an export.
 type Status struct {
-	// State is WAITING until the Writer has the registry's entries and a fresh catalog, and while it is paused.
+	// State is WAITING while the Writer lacks the registry's entries or a fresh catalog, is far behind, or is paused.
 	State modelpb.RegistryState
 	// Err says what fails, and what to do. It is nil unless the state is LOST or FAILED.
 	Err error
@@ -29,19 +29,19 @@ type Status struct {
 	// Removal counts the entries that stay until spec.export.confirmedRemoval has the value of RemovalCode.
 	Removal     int
 	RemovalCode string
-	// Problems says why some services or endpoints are left out. It has at most ten items.
+	// Problems says why the Writer waits, what matches nothing, and why services or endpoints are left out. It has at most ten items.
 	Problems []string
 }
 
-// Report returns the status as agents report it. Without an error, the report has the first problem.
+// Report returns the status as agents report it. Without an error, the report has the problems.
 func (s Status) Report() *modelpb.ExportReport {
 	r := &modelpb.ExportReport{
 		State: s.State, Entries: uint32(s.Entries), Pending: uint32(s.Pending), Removal: uint32(s.Removal), RemovalCode: s.RemovalCode,
 	}
 	if s.Err != nil {
 		r.Error = s.Err.Error()
-	} else if len(s.Problems) > 0 {
-		r.Error = s.Problems[0]
+	} else {
+		r.Error = strings.Join(s.Problems, "; ")
 	}
 	r.Error = strings.ToValidUTF8(r.Error[:min(len(r.Error), model.MaxRegistryReportText)], "")
 	return r
@@ -68,6 +68,12 @@ func (c *core) status(now time.Time) Status {
 		}
 	}
 	slices.Sort(st.Problems)
+	behind := ""
+	if c.canPlan() && !c.export.Purge {
+		behind = c.behind(st)
+		st.Problems = slices.Insert(st.Problems, 0, behind, c.patterns.Explain(c.nativeOf, c.others))
+		st.Problems = slices.DeleteFunc(st.Problems, func(p string) bool { return p == "" })
+	}
 	st.Problems = st.Problems[:min(len(st.Problems), model.MaxRegistryReportItems)]
 	if len(c.held) > 0 && len(c.removal.waiting) > 0 {
 		st.Removal, st.RemovalCode = len(c.removal.waiting), c.code(now)
@@ -89,10 +95,28 @@ func (c *core) status(now time.Time) Status {
 		st.State = modelpb.RegistryState_REGISTRY_STATE_PURGED
 	case st.Removal > 0:
 		st.State = modelpb.RegistryState_REGISTRY_STATE_HELD
+	case behind != "":
+		st.State = modelpb.RegistryState_REGISTRY_STATE_WAITING
 	default:
 		st.State = modelpb.RegistryState_REGISTRY_STATE_SYNCED
 	}
 	return st
+}
+
+// backlogSeconds is how many seconds of writes may be pending in an export that counts as synced.
+const backlogSeconds = 10
+
+// behind says why the registry may differ from the estate's catalog although nothing fails, or returns "".
+func (c *core) behind(st Status) string {
+	switch {
+	case !c.fresh:
+		return "the agent's catalog isn't fresh, so entries may be outdated, and none is deleted: see `pentad status`"
+	case c.entries == 0 && c.promised > 0:
+		return "the registry has not accepted an entry yet"
+	case st.Pending-st.Removal > backlogSeconds*c.writes.limit:
+		return fmt.Sprintf("the pending writes need more than %d s: if this lasts, raise spec.export.writesPerSecond", backlogSeconds)
+	}
+	return ""
 }
 
 // budgetError says that the budget is too small for the renewals. It returns nil if it is large enough.
