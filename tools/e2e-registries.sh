@@ -25,6 +25,9 @@ flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || 
 [ -z "${RUN:-}" ] || flags+=(-run "$RUN")
 # The tests mostly wait, so three servers run at once. The tag planted adds the searches for planted bugs.
 go test -tags "$tags" -p 3 "${flags[@]}" "${packages[@]}"
+if [ -z "${ALL:-}${RUN:-}" ] && command -v micromamba >/dev/null; then
+	go test -tags "$tags" "${flags[@]}" -run '^TestOldConsul$' ./agents/consul # it needs no build
+fi
 if [ -d e2e-multicluster/registries ]; then
 	make --no-print-directory build
 	PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" ./e2e-multicluster/registries

@@ -126,6 +126,7 @@ func (c *client) get(ctx context.Context, address string, q query, decode func(i
 	if q.after > 0 {
 		params.Set("index", strconv.FormatUint(q.after, 10))
 		params.Set("wait", q.wait.String())
+		params.Set("leader", "")      // with discovery_max_stale, a server that is cut off would answer
 		timeout += q.wait + q.wait/16 // Consul adds this much jitter
 	} else {
 		params.Set("consistent", "")

@@ -47,7 +47,7 @@ func TestChecksDecideAboutStateAndWeight(t *testing.T) {
 		{both, `{"CheckID": "_service_maintenance:a", "Status": "critical"}`, "DRAINING 10"},
 		{both, `{"Status": "new"}`, "UNHEALTHY 10"},
 	} {
-		instances, _, err := decodeHealth(strings.NewReader(answerWith(c.weights, c.checks)), "orders")
+		instances, _, err := decodeHealth(strings.NewReader(answerWith(c.weights, c.checks)), "orders", false)
 		must(t, err)
 		if got := fmt.Sprint(instances[0].Host, " ", instances[0].State, " ", instances[0].Weight); got != "10.0.0.1 ENDPOINT_STATE_"+c.want {
 			t.Errorf("%s with %s: got %s, want %s", c.weights, c.checks, got, c.want)
@@ -70,7 +70,7 @@ func TestAnEntryIsReadAsItIsStored(t *testing.T) {
 		must(t, err)
 		answer, err := json.Marshal([]healthEntry{{Service: r.Service, Checks: []check{r.Check}}})
 		must(t, err)
-		read, _, err := decodeHealth(bytes.NewReader(answer), e.Service)
+		read, _, err := decodeHealth(bytes.NewReader(answer), e.Service, true)
 		must(t, err)
 		stored, err := c.Stored(e)
 		must(t, err)
@@ -135,8 +135,9 @@ func TestAnswersOfOtherServersAreErrors(t *testing.T) {
 func FuzzHealth(f *testing.F) {
 	f.Add(answerWith(`"Passing": -1, "Warning": 99999999999`, `{"Status": "warning"}`))
 	f.Add(`[{"Service": {"Service": "orders", "Meta": {"pentad-origin": "a/b/c,d/e/f"}}}, null]`)
+	f.Add(`[{"Service": {"Service": "orders", "Tags": ["=", "a=b=c", "pentad-origin=a/b/c"]}}]`)
 	f.Fuzz(func(t *testing.T, answer string) {
-		instances, _, _ := decodeHealth(strings.NewReader(answer), "orders")
+		instances, _, _ := decodeHealth(strings.NewReader(answer), "orders", true)
 		for _, i := range instances {
 			if _, has := i.Metadata[registry.OriginKey]; has || i.ID == "" || i.Weight < 1 || i.Weight >= 1<<16 {
 				t.Errorf("got %+v", i)

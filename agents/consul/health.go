@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/url"
 	"path"
@@ -33,6 +34,7 @@ type (
 		Address     string
 		Port        int
 		Meta        map[string]string
+		Tags        []string `json:",omitempty"`
 		Weights     weights
 	}
 	weights struct{ Passing, Warning int }
@@ -64,6 +66,9 @@ func (c *client) Read(ctx context.Context, service string) ([]registry.Instance,
 	var h health
 	err := c.servers.Try(ctx, func(address string) (err error) {
 		h, err = c.health(ctx, address, service, 0, 0)
+		if err == nil && !h.hidden && len(h.instances) == 0 {
+			h.hidden, err = c.hidesSilently(ctx, address, toRead("service", service))
+		}
 		return err
 	})
 	if err == nil && h.hidden {
@@ -83,7 +88,7 @@ func (c *client) health(ctx context.Context, address, service string, after uint
 		q.params = url.Values{"near": {"_agent"}}
 	}
 	h.meta, err = c.get(ctx, address, q, func(body io.Reader) (err error) {
-		h.instances, h.nodes, err = decodeHealth(body, service)
+		h.instances, h.nodes, err = decodeHealth(body, service, c.Spec.Consul != nil && c.Spec.Consul.Tags)
 		return err
 	})
 	return h, err
@@ -95,16 +100,35 @@ func readable(service string) bool {
 	return len(service) <= maxName && path.Clean("/x/"+service) == "/x/"+service && !strings.ContainsFunc(service, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// decodeHealth returns the instances in an answer, and their nodes.
-func decodeHealth(body io.Reader, service string) (instances []registry.Instance, nodes []string, err error) {
+// decodeHealth returns the instances in an answer, and their nodes. If tags is true, tags count as metadata.
+func decodeHealth(body io.Reader, service string, tags bool) (instances []registry.Instance, nodes []string, err error) {
 	err = decodeEach(body, func(e healthEntry) {
 		// Consul ignores the case of the name. A sidecar of its mesh takes only the calls of other sidecars.
 		if e.Service.Service == service && e.Service.Kind != "connect-proxy" {
+			if tags {
+				e.Service.Meta = withTags(e.Service.Meta, e.Service.Tags)
+			}
 			instances, nodes = append(instances, e.instance()), append(nodes, e.Node.Node)
 		}
 	})
 	slices.Sort(nodes)
 	return instances, slices.Compact(nodes), err
+}
+
+// withTags returns metadata with an item for each tag: key=value, or a key alone with the value true. The first value of a key counts, and
+// the metadata comes before the tags.
+func withTags(meta map[string]string, tags []string) map[string]string {
+	all := make(map[string]string, len(meta)+len(tags))
+	for _, tag := range slices.Backward(tags) {
+		key, value, paired := strings.Cut(tag, "=")
+		if !paired {
+			value = "true"
+		}
+		all[key] = value
+	}
+	delete(all, registry.OriginKey)
+	maps.Copy(all, meta)
+	return all
 }
 
 // decodeEach decodes an array item by item, so that a large answer is never in memory as a whole.

@@ -47,6 +47,8 @@ type testServer struct {
 	owner           testing.TB
 	program, dir    string
 	address, secure string
+	// arguments are added at the next launch.
+	arguments []string
 	// useTLS makes Spec name the port for HTTPS.
 	useTLS bool
 	roots  *x509.CertPool
@@ -56,7 +58,14 @@ type testServer struct {
 
 // startServer starts Consul. The given settings override the default ones.
 func startServer(t testing.TB, settings object) *testServer {
-	script := exec.Command("../../tools/registries/consul.sh")
+	return startVersion(t, "current", settings)
+}
+
+// old is the argument of consul.sh for Consul 1.7, which doesn't mark the answers that ACLs have filtered.
+const old = "old"
+
+func startVersion(t testing.TB, version string, settings object) *testServer {
+	script := exec.Command("../../tools/registries/consul.sh", version)
 	script.Stderr = os.Stderr
 	program, err := script.Output()
 	suite.Need(t, err)
@@ -75,6 +84,12 @@ func startServer(t testing.TB, settings object) *testServer {
 		"disable_update_check": true, "connect": object{"enabled": false}, "performance": object{"raft_multiplier": 1}, "log_level": "warn",
 		"acl": object{"enabled": true, "default_policy": "deny", "tokens": object{"initial_management": adminToken, "agent": adminToken}},
 		"tls": object{"https": s.certificate(t)},
+	}
+	if version == old {
+		delete(config, "tls")
+		delete(config["ports"].(object), "grpc_tls")
+		maps.Copy(config, s.certificate(t))
+		config["acl"].(object)["tokens"] = object{"master": adminToken, "agent": adminToken}
 	}
 	maps.Copy(config, settings)
 	text, err := json.Marshal(config)
@@ -114,6 +129,7 @@ func (s *testServer) launch(t testing.TB) {
 	must(t, err)
 	defer log.Close()
 	cmd := exec.Command(s.program, "agent", "-config-file", filepath.Join(s.dir, "config.json"))
+	cmd.Args = append(cmd.Args, s.arguments...)
 	cmd.Stdout, cmd.Stderr = log, log
 	must(t, cmd.Start())
 	s.kill = func() {

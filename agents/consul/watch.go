@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"sync"
@@ -69,6 +70,8 @@ type watch struct {
 	listHidden bool
 	hidden     int
 	turns      turns
+	// others are the listed services that the Registry doesn't import.
+	others map[string]bool
 }
 
 // service is what the watch knows about one service.
@@ -93,6 +96,7 @@ func (w *watch) run(ctx context.Context, started func()) error {
 	if err != nil {
 		return err
 	}
+	names, w.others = w.selected(names)
 	started()
 	if w.listHidden, w.freeQueries = list.hidden, plainQueries; list.multiplexed {
 		w.freeQueries = multiplexedQueries
@@ -110,7 +114,7 @@ func (w *watch) run(ctx context.Context, started func()) error {
 	return w.group.Wait()
 }
 
-// list returns the names of the services that the Registry imports, sorted.
+// list returns the names of the services, sorted.
 func (w *watch) list(ctx context.Context, after uint64) (names []string, _ meta, _ error) {
 	q := query{path: "/v1/catalog/services", after: after, wait: w.Pace.Of(listWait)}
 	if w.Spec.Export != nil {
@@ -122,13 +126,25 @@ func (w *watch) list(ctx context.Context, after uint64) (names []string, _ meta,
 	if err == nil && tags == nil {
 		err = fmt.Errorf("the list of services at %s is null", w.address)
 	}
-	for name := range tags {
-		if name != ownService && (w.Spec.Import == nil || len(w.Spec.Import.Services) == 0 || registry.Match(w.Spec.Import.Services, name)) {
+	if err == nil && !m.hidden {
+		m.hidden, err = w.hidesSilently(ctx, w.address, nil)
+	}
+	delete(tags, ownService)
+	return slices.Sorted(maps.Keys(tags)), m, err
+}
+
+// selected divides names into those that the Registry imports, and the others. The Observer gets the others without instances, so that it
+// can name them if spec.import.services has a typo.
+func (w *watch) selected(all []string) (names []string, others map[string]bool) {
+	others = map[string]bool{}
+	for _, name := range all {
+		if w.Spec.Import == nil || len(w.Spec.Import.Services) == 0 || registry.Match(w.Spec.Import.Services, name) {
 			names = append(names, name)
+		} else {
+			others[name] = true
 		}
 	}
-	slices.Sort(names)
-	return names, m, err
+	return names, others
 }
 
 // readAll reads each service, and gives the whole to the Observer.
@@ -146,6 +162,9 @@ func (w *watch) readAll(ctx context.Context, names []string) error {
 		return err
 	}
 	whole := map[string][]registry.Instance{}
+	for name := range w.others {
+		whole[name] = nil
+	}
 	for i, name := range names {
 		s := &service{name: name, listed: true}
 		w.services[name] = s
@@ -202,6 +221,13 @@ func (w *watch) takeList(ctx context.Context, names []string, hidden, changed bo
 		w.listHidden = true
 		w.out.Problem(errHidden)
 	}
+	names, others := w.selected(names)
+	for name := range others {
+		if !w.others[name] {
+			w.out.Service(name, nil)
+		}
+	}
+	w.others = others
 	for _, s := range w.services {
 		if _, listed := slices.BinarySearch(names, s.name); listed != s.listed {
 			if s.listed = listed; !w.dropIfGone(s) {
@@ -277,17 +303,23 @@ func (w *watch) refresh(ctx context.Context, s *service, after uint64) (health, 
 		return h, err
 	}
 	w.mu.Lock()
-	had, index := s.ids, s.index
+	had, index, nodes := s.ids, s.index, s.nodes
 	w.mu.Unlock()
 	if len(had) > 0 && h.index < index && !w.faults.ignoreLowerIndex.Active() {
 		return h, errRewound
 	}
-	if has := idsOf(h.instances); after > 0 && !h.hidden && slices.ContainsFunc(had, func(id string) bool {
+	if has := idsOf(h.instances); !h.hidden && slices.ContainsFunc(had, func(id string) bool {
 		_, found := slices.BinarySearch(has, id)
 		return !found
 	}) {
-		// Only a consistent answer removes an instance (rule 10).
-		return w.refresh(ctx, s, 0)
+		// Only a consistent answer to a token that could see the instance removes it (rule 10).
+		if after > 0 {
+			return w.refresh(ctx, s, 0)
+		}
+		gone := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { _, found := slices.BinarySearch(h.nodes, node); return found })
+		if h.hidden, err = w.hidesSilently(ctx, w.address, append(toRead("node", gone...), toRead("service", s.name)...)); err != nil {
+			return h, err
+		}
 	}
 
 	w.mu.Lock()
@@ -318,6 +350,7 @@ func (w *watch) note(s *service, h health) {
 		w.hidden++
 		ids = append(ids, s.ids...)
 		slices.Sort(ids)
+		h.nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.nodes, s.nodes))))
 	}
 	s.index, s.hidden, s.nodes, s.ids = h.index, h.hidden, h.nodes, slices.Compact(ids)
 }

@@ -165,6 +165,15 @@ func (c *client) Own(ctx context.Context) (own []registry.Entry, _ error) {
 			return nil, err
 		}
 	}
+	if err := c.servers.Try(ctx, func(address string) error {
+		hidden, err := c.hidesSilently(ctx, address, toRead("node", c.node(0)))
+		if hidden {
+			return errOwnHidden
+		}
+		return err
+	}); err != nil {
+		return nil, err
+	}
 	return own, nil
 }
 

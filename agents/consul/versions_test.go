@@ -1,0 +1,100 @@
+//go:build e2e
+
+package consul
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"pentad.dev/pentad/agents/registry/conformance"
+)
+
+func TestOldConsulConformance(t *testing.T) {
+	conformance.Run(t, Adapter(), func(t *testing.T) conformance.Server { return startVersion(t, old, nil) })
+}
+
+func TestOldConsul(t *testing.T)     { testVersion(t, startVersion(t, old, nil)) }
+func TestCurrentConsul(t *testing.T) { testVersion(t, startServer(t, nil)) }
+
+func testVersion(t *testing.T, server *testServer) {
+	for name, c := range map[string]struct {
+		rules string
+		// restart says that a new agent also finds the loss.
+		restart bool
+	}{
+		"everything":  {`key "x" { policy = "read" }`, true},
+		"all-nodes":   {`service_prefix "" { policy = "read" }`, true},
+		"one-service": {pentadRules + ` service "one-service" { policy = "deny" }`, true},
+		"one-node":    {pentadRules + ` node "vm-127.1.0.2" { policy = "deny" }`, false},
+	} {
+		t.Run("the endpoints stay if the token loses "+name, func(t *testing.T) {
+			scene := conformance.NewScene(t, Adapter(), server)
+			scene.Pace, scene.Spec.Import.Services = 100, []string{name}
+			server.Register(t, name, scene.Instances(1, 2)...)
+			scene.Start()
+			scene.Want(name, scene.Instances(1, 2)...)
+			server.call(t, "PUT", "/v1/acl/policy", object{"Name": name, "Rules": c.rules})
+			server.setPolicies(t, object{"Name": name})
+			scene.WantRefused()
+			time.Sleep(3 * scene.Pace.Of(serviceWait)) // each query returns, and a removal would be confirmed
+			if c.restart {
+				scene.Start()
+				scene.WantRefused()
+				time.Sleep(scene.Pace.Of(serviceWait))
+			}
+			scene.WantRefused()
+			scene.WantNoRemoval()
+			server.setPolicies(t, object{"Name": "pentad"})
+			scene.WantNoProblem()
+			server.Deregister(t, name, scene.Instances(1, 2)...)
+			scene.Want(name)
+		})
+	}
+	t.Run("a sink without a policy doesn't take its entries for deleted", func(t *testing.T) {
+		scene := conformance.NewScene(t, Adapter(), server)
+		sink := scene.NewSink("old")
+		sink.Export("hidden", scene.Instance(1))
+		sink.Start()
+		sink.Want("hidden", scene.Instance(1))
+		defer server.Revoke(t)()
+		if own, err := clientOf(t, scene, nil).Own(t.Context()); !errors.Is(err, errOwnHidden) {
+			t.Errorf("got %v, %v, want %v", own, err, errOwnHidden)
+		}
+	})
+	for tags, want := range map[bool]string{false: "map[stage:meta]", true: "map[canary:true stage:meta version:v2]"} {
+		t.Run(fmt.Sprint("labels with tags: ", tags), func(t *testing.T) {
+			scene := conformance.NewScene(t, Adapter(), server)
+			scene.Spec.Consul.Tags, scene.Spec.Import.Labels = tags, []string{"version", "canary", "stage"}
+			i := scene.Instance(1)
+			i.Metadata = map[string]string{"stage": "meta"}
+			registration := instanceOn("tagged", i)
+			registration["Service"].(object)["Tags"] = []string{"version=v2", "version=v3", "canary", "stage=tag", "urlprefix-/a b"}
+			server.call(t, "PUT", "/v1/catalog/register", registration)
+			scene.Start()
+			scene.Want("tagged", i)
+			if got := fmt.Sprint(scene.Feed.Endpoints("tagged.default")[conformance.Address(i)].GetDetails().GetLabels()); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// Without ACLs, Consul refuses the question about rights.
+func TestOldConsulWithoutACLsRemovesInstances(t *testing.T) {
+	server := startVersion(t, old, nil)
+	scene := conformance.NewScene(t, Adapter(), server)
+	server.Register(t, "orders", scene.Instance(1))
+	server.kill()
+	server.arguments = []string{"-hcl", "acl { enabled = false }"}
+	server.launch(t)
+	scene.Start()
+	scene.Want("orders", scene.Instance(1))
+	if _, err := server.try("GET", "/v1/acl/token/self", nil); err == nil {
+		t.Fatal("ACLs are still on")
+	}
+	server.Deregister(t, "orders", scene.Instance(1))
+	scene.Want("orders")
+	scene.WantNoProblem()
+}
