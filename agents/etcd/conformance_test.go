@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/conformance"
@@ -159,4 +161,58 @@ func TestAnAgentWithoutCredentialsIsToldToSetThem(t *testing.T) {
 	if _, err := client.Read(context.Background(), "orders"); err == nil || !strings.Contains(err.Error(), "spec.credentials") {
 		t.Errorf("got %v, want an error that names spec.credentials", err)
 	}
+}
+
+// No watch runs beside the comparison here, as if a proxy had dropped it.
+func TestAWatchThatMissesAChangeIsEnded(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, "")
+	scene := conformance.NewScene(t, Adapter(), server)
+	scene.Pace = 1000
+	opened, err := open(scene.Connection())
+	must(t, err)
+	defer opened.Close()
+	c := opened.(*client)
+	for i, change := range []func(testing.TB, string, ...registry.Instance){server.Register, server.Register, server.Deregister} {
+		all, err := c.list(bounded(t), c.servers[0], c.layout.prefix)
+		must(t, err)
+		var seen atomic.Pointer[position]
+		seen.Store(&all.position)
+		change(t, "orders", scene.Instance(1))
+		if err := c.compare(bounded(t), c.servers[0], all.cluster, &seen); !errors.Is(err, errSilent) {
+			t.Errorf("change %d: got %v, want %v", i, err, errSilent)
+		}
+	}
+}
+
+func (hooks) Delete(string, string) {}
+
+func TestAWatchThatHasAllChangesGoesOn(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, "")
+	scene := conformance.NewScene(t, Adapter(), server)
+	server.Register(t, "orders", scene.Instances(1, 2, 3)...)
+	c, err := open(scene.Connection())
+	must(t, err)
+	defer c.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := c.Watch(ctx, hooks{put: func() {}, whole: func() {
+		server.Register(t, "orders", scene.Instances(3, 4, 5)...)
+		server.Deregister(t, "orders", scene.Instance(1))
+		time.AfterFunc(3*scene.Pace.Of(compareEvery), cancel)
+	}}); ctx.Err() == nil {
+		t.Errorf("the watch has ended with %v", err)
+	}
+}
+
+func TestAWrongPrefixIsShownWithTheKeysThatExist(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, "")
+	scene := conformance.NewScene(t, Adapter(), server)
+	server.Register(t, "orders", scene.Instance(1))
+	right := scene.Spec.Etcd.KeyPrefix()
+	scene.Spec.Etcd.Prefix = "/typo/"
+	scene.Start()
+	scene.WantMismatch(`"/typo/SERVICE/ID", and etcd has "` + right)
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pentad.dev/pentad/agents/internal/mismatch"
 	"pentad.dev/pentad/agents/registry"
 )
 
@@ -30,21 +31,25 @@ var (
 	errCompacted    = errors.New("etcd has compacted revisions that the watch still needs")
 	errRewound      = errors.New("etcd's revision has gone back, as after a restore from a backup")
 	errOtherCluster = errors.New("etcd has another cluster id than before")
+	errSilent       = errors.New("etcd has changes that its watch has not delivered")
 )
 
 // snapshot has the instances at one revision of one cluster.
 type snapshot struct {
 	services map[string][]registry.Instance
 	cluster  uint64
-	revision int64
+	position
 }
+
+// position is what a reader has seen: the last revision, and the number of keys with the prefix at that revision.
+type position struct{ revision, keys int64 }
 
 // list reads the keys with a prefix. The read is linearizable, and all its pages have the same revision.
 func (c *client) list(ctx context.Context, s *server, prefix string) (snapshot, error) {
 	all := snapshot{services: map[string][]registry.Instance{}}
 	request := &pb.RangeRequest{Limit: pageSize}
 	request.Key, request.RangeEnd = keyRange(prefix)
-	for keys := 0; ; {
+	for {
 		page, err := c.page(ctx, s, request)
 		switch {
 		case status.Code(err) == codes.ResourceExhausted && request.Limit > 1:
@@ -56,7 +61,7 @@ func (c *client) list(ctx context.Context, s *server, prefix string) (snapshot, 
 			all.cluster, all.revision = page.GetHeader().GetClusterId(), page.GetHeader().GetRevision()
 			request.Revision = all.revision
 		}
-		if keys += len(page.GetKvs()); keys > maxKeys {
+		if all.keys += int64(len(page.GetKvs())); all.keys > maxKeys {
 			return snapshot{}, fmt.Errorf("etcd has more than %d keys with the prefix %q: set a longer spec.etcd.prefix", maxKeys, prefix)
 		}
 		for _, kv := range page.GetKvs() {
@@ -102,21 +107,21 @@ func (c *client) Watch(ctx context.Context, out registry.Observer) error {
 		return err
 	}
 	cluster := all.cluster
-	var revision atomic.Int64
-	revision.Store(all.revision)
+	var seen atomic.Pointer[position]
+	seen.Store(new(all.position))
 	out.Whole(all.services, true)
 
 	ctx, end := context.WithCancelCause(ctx)
 	var comparing sync.WaitGroup
-	comparing.Go(func() { end(registry.Guard(func() error { return c.compare(ctx, watched, cluster, &revision) })) })
-	end(c.follow(ctx, watched, &revision, out))
+	comparing.Go(func() { end(registry.Guard(func() error { return c.compare(ctx, watched, cluster, &seen) })) })
+	end(c.follow(ctx, watched, &seen, out))
 	comparing.Wait()
 	return context.Cause(ctx)
 }
 
-// follow reports the changes after a revision, and keeps that revision up to date. It always returns an error.
-func (c *client) follow(ctx context.Context, s *server, revision *atomic.Int64, out registry.Observer) error {
-	create := &pb.WatchCreateRequest{StartRevision: revision.Load() + 1, Fragment: true}
+// follow reports the changes after a position, and keeps that position up to date. It always returns an error.
+func (c *client) follow(ctx context.Context, s *server, seen *atomic.Pointer[position], out registry.Observer) error {
+	create := &pb.WatchCreateRequest{StartRevision: seen.Load().revision + 1, Fragment: true}
 	create.Key, create.RangeEnd = keyRange(c.layout.prefix)
 	token, err := s.login(ctx, c.credentials)
 	if err != nil {
@@ -139,7 +144,7 @@ func (c *client) follow(ctx context.Context, s *server, revision *atomic.Int64, 
 			return fmt.Errorf("etcd at %s has cancelled the watch: %q", s.address, answer.GetCancelReason())
 		}
 		for _, event := range answer.GetEvents() {
-			revision.Store(max(revision.Load(), event.GetKv().GetModRevision()))
+			seen.Store(seen.Load().after(event))
 			key := string(event.GetKv().GetKey())
 			switch service, ok := c.layout.service(key); {
 			case !ok:
@@ -152,18 +157,32 @@ func (c *client) follow(ctx context.Context, s *server, revision *atomic.Int64, 
 	}
 }
 
+// after returns the position after an event.
+func (p position) after(event *mvccpb.Event) *position {
+	p.revision = max(p.revision, event.GetKv().GetModRevision())
+	if event.GetType() == mvccpb.Event_DELETE {
+		p.keys--
+	} else if event.GetKv().GetVersion() == 1 {
+		p.keys++
+	}
+	return &p
+}
+
 // compare checks regularly that the watch still means something. Behind a proxy, a watch outlives a restore of etcd, and then stays silent.
 // etcd also checks the right to read only when a watch begins. compare always returns an error.
-func (c *client) compare(ctx context.Context, s *server, cluster uint64, revision *atomic.Int64) error {
+func (c *client) compare(ctx context.Context, s *server, cluster uint64, seen *atomic.Pointer[position]) error {
 	request := &pb.RangeRequest{Limit: 1, KeysOnly: true}
 	request.Key, request.RangeEnd = keyRange(c.layout.prefix)
+	// outdated is a position that etcd has left. The watch must leave it too before the next comparison.
+	var outdated *position
 	for highest := int64(0); ; {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(c.pace.Of(compareEvery)):
 		}
-		highest = max(highest, revision.Load())
+		at := seen.Load()
+		highest, request.MinModRevision = max(highest, at.revision), at.revision+1
 		page, err := c.page(ctx, s, request)
 		switch header := page.GetHeader(); {
 		case err != nil:
@@ -172,8 +191,24 @@ func (c *client) compare(ctx context.Context, s *server, cluster uint64, revisio
 			return errOtherCluster
 		case header.GetRevision() < highest:
 			return errRewound
-		default:
-			highest = header.GetRevision()
+		case seen.Load() == outdated:
+			return errSilent
+		case len(page.GetKvs()) > 0, page.GetCount() != at.keys: // the count ignores the limit and MinModRevision
+			outdated = at
 		}
+		highest = page.GetHeader().GetRevision()
 	}
+}
+
+// Survey implements mismatch.Surveyor.
+func (c *client) Survey(ctx context.Context) (string, error) {
+	request := &pb.RangeRequest{Limit: pageSize, KeysOnly: true}
+	request.Key, request.RangeEnd = keyRange("")
+	page, err := c.page(ctx, c.servers[c.preferred.Load()], request)
+	var keys []string
+	for _, kv := range page.GetKvs() {
+		keys = append(keys, string(kv.GetKey()))
+	}
+	return fmt.Sprintf("spec.etcd.prefix: no instance has a key of the form %q, and etcd has %s",
+		c.layout.folder("SERVICE")+"ID", mismatch.KeyPrefixes(c.layout.prefix, keys)), err
 }
