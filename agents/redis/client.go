@@ -51,7 +51,7 @@ func adapter(f faults) registry.Adapter {
 		Open: func(conn registry.Connection) (registry.Client, error) {
 			goredis.SetLogger(quiet{})
 			settings := conn.Spec.Redis.WithDefaults()
-			c := &client{conn: conn, database: int(settings.Database), faults: f}
+			c := &client{conn: conn, database: int(settings.Database), sentinelPrimary: settings.SentinelPrimary, faults: f}
 			c.life, c.end = context.WithCancel(context.Background())
 			if settings.Custom != nil {
 				c.layout = customLayout(*settings.Custom, conn.Pace)
@@ -78,6 +78,8 @@ type client struct {
 	layout   *layout
 	ledger   *ledger
 	faults   faults
+	// sentinelPrimary is empty unless the spec's addresses are Sentinels.
+	sentinelPrimary string
 	// life ends with Close.
 	life context.Context
 	end  context.CancelFunc
@@ -85,6 +87,8 @@ type client struct {
 	mu sync.Mutex
 	// shared serves all calls except Watch. It is nil before the first call, and after a failure.
 	shared *goredis.Client
+	// checked is when a call last began to check that shared is the primary.
+	checked time.Time
 }
 
 // Close implements registry.Client.
@@ -130,7 +134,12 @@ func (c *client) do(ctx context.Context, f func(*goredis.Client) error) error {
 	if err != nil {
 		return err
 	}
-	err = f(server)
+	if c.checkIsDue() {
+		_, err = c.checkPrimary(ctx, server)
+	}
+	if err == nil {
+		err = f(server)
+	}
 	if errors.Is(err, source.ErrLost) && ctx.Err() == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -167,27 +176,12 @@ func (c *client) sharedServer(ctx context.Context) (*goredis.Client, error) {
 	return c.shared, nil
 }
 
-// primary connects to the first address that answers, and is not a replica.
-func (c *client) primary(ctx context.Context) (*goredis.Client, error) {
-	var errs []error
-	for _, address := range c.conn.Spec.Addresses {
-		server := c.newServer(address, requirePrimary)
-		stop := context.AfterFunc(ctx, func() { server.Close() })
-		err := server.Ping(ctx).Err()
-		if !stop() {
-			return nil, ctx.Err()
-		}
-		if err == nil {
-			return server, nil
-		}
-		server.Close()
-		errs = append(errs, c.explain("connecting to "+address, err))
-	}
-	return nil, errors.Join(errs...)
+func (c *client) newServer(address string, onConnect func(context.Context, *goredis.Conn) error) *goredis.Client {
+	return goredis.NewClient(c.options(address, onConnect))
 }
 
-func (c *client) newServer(address string, onConnect func(context.Context, *goredis.Conn) error) *goredis.Client {
-	return goredis.NewClient(&goredis.Options{
+func (c *client) options(address string, onConnect func(context.Context, *goredis.Conn) error) *goredis.Options {
+	return &goredis.Options{
 		Addr:      address,
 		Dialer:    func(ctx context.Context, _, address string) (net.Conn, error) { return c.conn.Connect(ctx, address) },
 		OnConnect: onConnect,
@@ -205,28 +199,7 @@ func (c *client) newServer(address string, onConnect func(context.Context, *gore
 		WriteTimeout:          timeout,
 		ContextTimeoutEnabled: true,
 		PoolSize:              8,
-	})
-}
-
-var (
-	errReplica = errors.New("the server is a replica: list the primary in spec.addresses too")
-	errMode    = errors.New("spec.addresses must name a primary and its replicas, and not Redis Cluster or Sentinel")
-)
-
-// requirePrimary refuses servers that may have old content, or only a part of it (rule 10).
-func requirePrimary(ctx context.Context, conn *goredis.Conn) error {
-	hello, err := conn.Hello(ctx, 2, "", "", "").Result()
-	switch {
-	case isRefusal(err):
-		return nil // Redis 5 has no HELLO. If the login has failed, the next command says so.
-	case err != nil:
-		return err
-	case hello["mode"] == "cluster", hello["mode"] == "sentinel":
-		return fmt.Errorf("the server has the mode %s: %w", hello["mode"], errMode)
-	case hello["role"] == "replica":
-		return errReplica
 	}
-	return nil
 }
 
 // isRefusal reports whether an error is an answer of Redis.

@@ -28,6 +28,8 @@ type watch struct {
 	// server is a single connection. A pool would reconnect, and so hide a restart of Redis.
 	server *goredis.Conn
 	out    registry.Observer
+	// doubts passes the result of each check of the primary to the goroutine that calls out.
+	doubts chan error
 
 	mu sync.Mutex
 	// hinted has the keys that must be read again. True: a writer has announced a removal.
@@ -47,7 +49,7 @@ func (c *client) Watch(ctx context.Context, out registry.Observer) error {
 	if err != nil {
 		return err
 	}
-	w := &watch{client: c, server: pool.Conn(), out: out, hinted: map[string]bool{}, wake: make(chan struct{}, 1)}
+	w := &watch{client: c, server: pool.Conn(), out: out, doubts: make(chan error), hinted: map[string]bool{}, wake: make(chan struct{}, 1)}
 	defer w.server.Close()
 	listener := c.newServer(pool.Options().Addr, w.track)
 	messages := listener.Subscribe(ctx)
@@ -67,6 +69,7 @@ func (c *client) Watch(ctx context.Context, out registry.Observer) error {
 	default:
 		return c.explain("subscribing to changes", err)
 	}
+	tasks.Go(func() { fail(registry.Guard(func() error { return w.followPrimary(ctx, pool) })) })
 	fail(w.run(ctx))
 	return context.Cause(ctx)
 }
@@ -159,6 +162,8 @@ func (w *watch) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
+		case doubt := <-w.doubts:
+			w.out.Problem(doubt)
 		case <-poll.C:
 			err = w.readAll(ctx, func() error { return w.readHinted(ctx) }, w.report)
 			poll.Reset(w.layout.poll)
