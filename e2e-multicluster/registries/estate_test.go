@@ -82,7 +82,8 @@ func newEstate(t testing.TB) *estate {
 	e.must(os.WriteFile(file, []byte(twoCenters), 0o644))
 	var err error
 	e.site, err = dev.Open(dev.Config{
-		Estate: file, Data: filepath.Join(dir, "estate"), Binary: e.binary, LocalRegistries: true, Out: io.Discard, Log: slog.New(slog.DiscardHandler),
+		Estate: file, Data: filepath.Join(dir, "estate"), Binary: e.binary, LocalRegistries: true, Lookups: true,
+		Out: io.Discard, Log: slog.New(slog.DiscardHandler),
 	})
 	e.must(err)
 	t.Cleanup(func() {

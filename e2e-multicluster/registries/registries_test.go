@@ -6,17 +6,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 )
 
@@ -38,6 +43,15 @@ func TestTheLifeOfARegistry(t *testing.T) {
 	e.holds("catalog/", 2)
 	e.shows("old Etcd hz-a-vm import Synced 1 1 1", "old Etcd hz-a-vm export Synced 2 0")
 
+	t.Log("a typo is explained, and a service keeps its DNS name after its last instance")
+	e.register("brief", first)
+	e.apply("typo", fmt.Sprintf(`{type: Etcd, addresses: [%q], import: {clusters: [{name: hz-a-vm}], services: [paymnets]}}`, e.etcdAt))
+	e.resolves("brief.shop", 1)
+	e.deregister("brief", first)
+	e.resolves("brief.shop", 0)
+	e.ready("typo", "False", `no service matches "paymnets", and the registry has "payments"`)
+	e.resolves("brief.shop", 0)
+
 	t.Log("broken Registries harm nothing")
 	e.apply("dead", fmt.Sprintf(`{type: Etcd, addresses: [%q], %s}`, loopback.Address(t), imports))
 	e.apply("locked", fmt.Sprintf(`{type: Etcd, addresses: [%q], credentials: missing, %s}`, e.etcdAt, imports))
@@ -55,7 +69,7 @@ func TestTheLifeOfARegistry(t *testing.T) {
 	t.Log("the state is shown without a quorum")
 	processes := e.site.Supervisor()
 	processes.Kill(dev.ServerName("hz-b"))
-	e.shows("old Etcd hz-a-vm import Synced 1 2 1")
+	e.shows("old Etcd hz-a-vm import Synced 2 2 1", "typo Etcd hz-a-vm import Empty")
 
 	t.Log("the agent starts without any server")
 	processes.Kill(dev.ServerName("hz-a"), dev.AgentName("hz-a"))
@@ -89,6 +103,31 @@ func TestTheLifeOfARegistry(t *testing.T) {
 			return errors.New("a call succeeds")
 		}
 		return nil
+	})
+}
+
+// resolves waits until the agent's DNS server answers NOERROR, with a number of A records. Go's resolver doesn't show the code.
+func (e *estate) resolves(service string, records byte) {
+	e.Helper()
+	var agent agents.Config
+	e.must(process.LoadConfig(filepath.Join(filepath.Dir(e.site.Kubeconfig()), "config", dev.AgentName("hz-a")+".yaml"), &agent))
+	conn, err := net.Dial("udp", agent.Listen.DNS)
+	e.must(err)
+	defer conn.Close()
+	query := []byte{5: 1, 11: 0} // a header with one question (RFC 1035 section 4.1)
+	for label := range strings.SplitSeq(service+".pentad.internal.", ".") {
+		query = append(append(query, byte(len(label))), label...)
+	}
+	query = append(query, 0, 1, 0, 1)
+	e.until("the DNS name of "+service, func(context.Context) error {
+		e.must(conn.SetDeadline(time.Now().Add(5 * time.Second)))
+		_, err := conn.Write(query)
+		e.must(err)
+		reply := make([]byte, 512)
+		if _, err = conn.Read(reply); err == nil && (reply[3]&0xf != 0 || reply[7] != records) {
+			err = fmt.Errorf("got the code %d with %d records, want 0 with %d", reply[3]&0xf, reply[7], records)
+		}
+		return err
 	})
 }
 
