@@ -131,14 +131,30 @@ func (l *loads) write() {
 	if 100*census.Behind <= behindPercent*len(census.DataPlanes) {
 		l.status.Revision = l.awaited
 	}
-	l.status.DataPlanes, l.status.Reporting = 0, l.server.Reporting()
-	for _, view := range census.DataPlanes {
-		if !strings.HasPrefix(view, render.ClassNetworkGateway.String()) { // its callers report its calls
-			l.status.DataPlanes++
-		}
-	}
+	l.count(census.DataPlanes, l.server.Reporters())
 	l.status.Starting = time.Since(l.serving) < connectWithin
 	if err := l.writer.Write(l.status); err != nil {
 		l.log.Error("can't write the load feed, so the servers keep older figures", "error", err)
+	}
+}
+
+// count writes into the status which data planes should report, and which do. It changes reporting.
+func (l *loads) count(served map[serve.DataPlane]string, reporting map[[2]string]bool) {
+	unmatched := &load.Unmatched{}
+	l.status.DataPlanes, l.status.Reporting, l.status.Unmatched = 0, len(reporting), unmatched
+	name := func(key [2]string) string { return key[1] + " (" + key[0] + ")" }
+	for plane, view := range served {
+		if strings.HasPrefix(view, render.ClassNetworkGateway.String()) { // its callers report its calls
+			continue
+		}
+		l.status.DataPlanes++
+		key := [2]string{plane.Identity, plane.Node}
+		if !reporting[key] {
+			unmatched.Served = append(unmatched.Served, name(key))
+		}
+		delete(reporting, key)
+	}
+	for key := range reporting {
+		unmatched.Reporting = append(unmatched.Reporting, name(key))
 	}
 }

@@ -222,9 +222,12 @@ func TestServersCountTheCallsThatEnvoyAndGoMake(t *testing.T) {
 		return map[string]int{"succeeded": 12, "failed": 3, "shed": 4} // NOT_FOUND is no error to Envoy
 	})
 
-	// Without endpoints, no data plane reports a call. Without a connection, only Envoy does.
-	for _, name := range []string{"empty-" + serviceFor("Go"), "empty-" + serviceFor(direct), "dead-" + serviceFor("Go")} {
+	// Without endpoints or a connection, only Envoy reports a call.
+	for _, name := range []string{"empty-" + serviceFor("Go"), "dead-" + serviceFor("Go")} {
 		e.expectTotals(name, map[string]int{})
+	}
+	if got, err := e.totals(service); err != nil || got["failed"] > got["succeeded"]/100 {
+		t.Errorf("got %v (%v), want connections of plain TCP not to count as failures", got, err)
 	}
 	until(t, "Envoy reports calls without a connection as failures", func() error {
 		_, _ = envoyPlane.call(e.ctx, "dead-"+serviceFor(direct), "ok")

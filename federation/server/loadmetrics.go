@@ -14,7 +14,7 @@ func loadNumber(name, help string, more ...string) *prometheus.Desc {
 
 var (
 	gaugeLoadKnown     = number("load_known", "1 while enough data planes and relays report their calls.")
-	counterCalls       = loadNumber("calls_total", "Calls that data planes reported, by result: succeeded, failed, shed or dropped.", "result")
+	counterCalls       = loadNumber("calls_total", "Calls that data planes reported, by result: succeeded, failed, shed or dropped. An unplanned drop also counts as failed.", "result")
 	gaugeDemand        = loadNumber("demand_per_second", "Calls a second that were sent or dropped lately.")
 	gaugeLatency       = loadNumber("latency_seconds", "The mean time that Envoys waited for a response lately.")
 	gaugeUtilisation   = loadNumber("utilisation", "The mean utilisation that instances reported lately; 1 is fully used.")
@@ -47,11 +47,11 @@ func (m loadMetrics) Collect(out chan<- prometheus.Metric) {
 			count := func(result string, n uint64) {
 				send(counterCalls, prometheus.CounterValue, float64(n), service, key.From, key.Center, key.Unit, result)
 			}
+			count("failed", total.Failed)
 			if key.Center == "" {
 				count("dropped", total.Dropped)
 			} else {
 				count("succeeded", total.Succeeded)
-				count("failed", total.Failed)
 				count("shed", total.Shed)
 			}
 			if !l.Known { // a figure that is too low would make an autoscaler remove instances

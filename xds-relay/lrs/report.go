@@ -3,6 +3,7 @@ package lrs
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 type sender struct {
 	// envoy counts a guard's refusal (RESOURCE_EXHAUSTED or 429) as a success. gRPC libraries count it as an error.
 	envoy bool
+	// unanswered is nil for gRPC libraries, which report the end of every call.
+	unanswered *unanswered
 }
 
 // read returns the calls in a request. It leaves out clusters and localities that resolve doesn't know. After an error, no part
@@ -33,30 +36,76 @@ func (s sender) read(clusters []*endpointv3.ClusterStats, every time.Duration, r
 		if period.Covers > 0 {
 			period.Covers = max(period.Covers, time.Millisecond)
 		}
-		add := func(center string, c load.Counts) {
-			if c == (load.Counts{}) {
-				return
-			}
-			if service, to, ok := resolve(cluster.GetClusterName(), center); ok {
-				out = append(out, load.Report{Service: service, Target: to, Counts: c, Period: period})
-			}
+		reports, err := s.readCluster(cluster, period, resolve)
+		if err != nil {
+			return nil, fmt.Errorf("cluster %.128q: %w", cluster.GetClusterName(), err)
 		}
-		dropped := cluster.GetTotalDroppedRequests()
-		if dropped > maxCalls {
-			return nil, fmt.Errorf("cluster %.128q: total_dropped_requests: %d: must be at most %d", cluster.GetClusterName(), dropped, maxCalls)
-		}
-		add("", load.Counts{Dropped: dropped})
-		for j, locality := range cluster.GetUpstreamLocalityStats() {
-			counts, err := s.counts(locality)
-			if err != nil {
-				return nil, fmt.Errorf("cluster %.128q: upstream_locality_stats[%d]: %w", cluster.GetClusterName(), j, err)
-			}
-			if center := locality.GetLocality().GetZone(); center != "" {
-				add(center, counts)
+		out = append(out, reports...)
+	}
+	out = append(out, s.unanswered.endReport(every)...)
+	return slices.DeleteFunc(out, func(r load.Report) bool { return r.Counts == load.Counts{} }), nil
+}
+
+// sent has the calls of one cluster to one center.
+type sent struct {
+	load.Report
+	// active counts the calls in progress at the time of the report.
+	active uint64
+}
+
+// readCluster returns the calls to each center, and those that were not sent.
+func (s sender) readCluster(cluster *endpointv3.ClusterStats, period load.Period, resolve Resolver) (out []load.Report, _ error) {
+	name, dropped := cluster.GetClusterName(), cluster.GetTotalDroppedRequests()
+	if dropped > maxCalls {
+		return nil, fmt.Errorf("total_dropped_requests: %d: must be at most %d", dropped, maxCalls)
+	}
+	centers, err := s.byCenter(cluster, period, resolve)
+	if err != nil {
+		return nil, err
+	}
+	var refused uint64 // by an open circuit, or for lack of an endpoint
+	if dropped > 0 {
+		if service, to, ok := resolve(name, ""); ok {
+			out = append(out, load.Report{Service: service, Target: to, Counts: load.Counts{Dropped: dropped}, Period: period})
+			if to.Importance == 0 {
+				refused = dropped
 			}
 		}
 	}
+	// A drop names no center. The center with the most calls in progress has opened the circuit.
+	blamed, most := 0, uint64(0)
+	for _, c := range centers {
+		lost, counted := s.unanswered.settle(name, c, refused)
+		c.Counts.Failed, refused = c.Counts.Failed+lost, refused-counted
+		if c.active >= most {
+			blamed, most = len(out), c.active
+		}
+		out = append(out, c.Report)
+	}
+	if refused > 0 {
+		out[blamed].Counts.Failed += refused
+	}
 	return out, nil
+}
+
+// byCenter sums the localities of each center.
+func (s sender) byCenter(cluster *endpointv3.ClusterStats, period load.Period, resolve Resolver) (all []sent, _ error) {
+	for j, locality := range cluster.GetUpstreamLocalityStats() {
+		counts, err := s.counts(locality)
+		if err != nil {
+			return nil, fmt.Errorf("upstream_locality_stats[%d]: %w", j, err)
+		}
+		center, active := locality.GetLocality().GetZone(), min(locality.GetTotalRequestsInProgress(), maxCalls)
+		if center == "" || counts == (load.Counts{}) && active == 0 {
+			continue
+		}
+		if i := slices.IndexFunc(all, func(c sent) bool { return c.Target.Center == center }); i >= 0 {
+			all[i].Counts, all[i].active = all[i].Counts.Add(counts), all[i].active+active
+		} else if service, to, ok := resolve(cluster.GetClusterName(), center); ok {
+			all = append(all, sent{load.Report{Service: service, Target: to, Counts: counts, Period: period}, active})
+		}
+	}
+	return all, nil
 }
 
 func (s sender) counts(l *endpointv3.UpstreamLocalityStats) (load.Counts, error) {

@@ -75,16 +75,17 @@ func TestMetricsRefineTheCounts(t *testing.T) {
 func TestUnknownClustersAndCentersAreIgnored(t *testing.T) {
 	r := report(calls("other:grpc", "sh-a"), calls("orders:grpc", "moon"), calls("orders:grpc", ""),
 		&endpointv3.ClusterStats{ClusterName: "orders:grpc", TotalDroppedRequests: 7})
-	if got, err := (sender{}).read(r.GetClusterStats(), time.Second, onlyOrders); err != nil || len(got) != 1 || got[0].Counts != (load.Counts{Dropped: 7}) {
+	if got, err := (sender{}).read(r.GetClusterStats(), time.Second, onlyOrders); err != nil || len(got) != 1 || got[0].Counts != (load.Counts{Dropped: 7, Failed: 7}) {
 		t.Errorf("got %+v, %v, want only the dropped calls", got, err)
 	}
 }
 
 func TestOversizedRequestsAreRefused(t *testing.T) {
 	for want, r := range map[string]*loadstats.LoadStatsRequest{
-		"node.id":    {Node: &corev3.Node{Id: strings.Repeat("x", maxNode+1)}},
-		"localities": report(slices.Repeat([]*endpointv3.ClusterStats{calls("a", "b")}, maxLocalities+1)...),
-		"bytes":      report(calls(strings.Repeat("x", maxBytes), "sh-a")),
+		"node.id":       {Node: &corev3.Node{Id: strings.Repeat("x", maxNode+1)}},
+		"node.metadata": {Node: &corev3.Node{Metadata: listening(strings.Repeat("x", maxBytes))}},
+		"localities":    report(slices.Repeat([]*endpointv3.ClusterStats{calls("a", "b")}, maxLocalities+1)...),
+		"bytes":         report(calls(strings.Repeat("x", maxBytes), "sh-a")),
 	} {
 		var got request
 		if got.UnmarshalWire(must(proto.Marshal(r))); got.err == nil || !strings.Contains(got.err.Error(), want) {
@@ -97,6 +98,7 @@ func TestOversizedRequestsAreRefused(t *testing.T) {
 func readsLikeProtobuf(t *testing.T, wire []byte) {
 	var got request
 	got.UnmarshalWire(wire)
+	_, _ = sender{true, newUnanswered(got.metadata)}.read(got.clusters, time.Second, onlyOrders) // must not panic
 	reports, err := sender{}.read(got.clusters, time.Second, onlyOrders)
 	var whole loadstats.LoadStatsRequest
 	if got.err != nil || proto.Unmarshal(wire, &whole) != nil {
@@ -111,7 +113,7 @@ func readsLikeProtobuf(t *testing.T, wire []byte) {
 func sampleRequest() []byte {
 	r := report(calls("orders:grpc", "sh-a", named("shed", 1, 1), named("ms", 3, 9)), &endpointv3.ClusterStats{ClusterName: "idle"},
 		&endpointv3.ClusterStats{ClusterName: "orders:grpc", TotalDroppedRequests: 7})
-	r.Node = &corev3.Node{Id: "one", UserAgentName: "envoy", Extensions: []*corev3.Extension{{Name: "router"}}}
+	r.Node = &corev3.Node{Id: "one", UserAgentName: "envoy", Metadata: listening("tcp/127.0.0.1:1/a:b"), Extensions: []*corev3.Extension{{Name: "router"}}}
 	return must(proto.Marshal(r))
 }
 

@@ -2,6 +2,7 @@ package lrs
 
 import (
 	"fmt"
+	"slices"
 
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -20,6 +21,7 @@ const (
 const (
 	fieldNode, fieldClusters      = 1, 2
 	fieldNodeID, fieldUserAgent   = 1, 6
+	fieldMetadata                 = 3
 	fieldLocalities, fieldDropped = 2, 3
 )
 
@@ -27,6 +29,8 @@ const (
 // cluster, also those without calls. Decoding all that would take most of the relay's time.
 type request struct {
 	node, agent string
+	// metadata is the encoded metadata of the node.
+	metadata []byte
 	// clusters has only the clusters with calls.
 	clusters []*endpointv3.ClusterStats
 	// size is the length of the whole request, in bytes.
@@ -77,6 +81,11 @@ func (r *request) readNode(number protowire.Number, value []byte) error {
 			return fmt.Errorf("node.id has %d bytes, but may have at most %d: %.64q", len(value), maxNode, value)
 		}
 		r.node = string(value)
+	case number == fieldMetadata:
+		if len(value) > maxBytes {
+			return fmt.Errorf("node.metadata has %d bytes, but may have at most %d", len(value), maxBytes)
+		}
+		r.metadata = slices.Clone(value)
 	case number == fieldUserAgent:
 		r.agent = string(value[:min(len(value), maxNode)])
 	}

@@ -139,16 +139,19 @@ func intervalFor(cost int, least time.Duration) time.Duration {
 
 // Reporting returns the number of data planes whose calls are in the rates: their stream has been open for two intervals. It
 // doesn't wait for reports, because the C core of gRPC sends none while it makes no calls.
-func (s *Server) Reporting() int {
+func (s *Server) Reporting() int { return len(s.Reporters()) }
+
+// Reporters returns the identity and the node of each data plane that Reporting counts. The caller owns the result.
+func (s *Server) Reporters() map[[2]string]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, nodes := time.Now(), map[[2]string]struct{}{}
+	now, nodes := time.Now(), map[[2]string]bool{}
 	for st := range s.streams {
 		if !st.counted.IsZero() && !now.Before(st.counted) {
-			nodes[[2]string{st.identity, st.node}] = struct{}{}
+			nodes[[2]string{st.identity, st.node}] = true
 		}
 	}
-	return len(nodes)
+	return nodes
 }
 
 type loadStream = grpc.BidiStreamingServer[loadstats.LoadStatsRequest, loadstats.LoadStatsResponse]
@@ -176,6 +179,9 @@ func (s *Server) receive(st *stream, client loadStream) error {
 		return err
 	}
 	from, every := sender{envoy: r.agent == "envoy"}, s.Interval()
+	if from.envoy {
+		from.unanswered = newUnanswered(r.metadata)
+	}
 	s.mu.Lock()
 	st.node, st.counted = r.node, time.Now().Add(2*every)
 	s.mu.Unlock()
@@ -198,7 +204,7 @@ func (s *Server) receive(st *stream, client loadStream) error {
 		if len(reports) > 0 {
 			s.cfg.Add(reports)
 		}
-		r.clusters = nil // the stream may now wait for a minute
+		r.clusters, r.metadata = nil, nil // the stream may now wait for a minute
 		switch due := s.charge(st, r.cost()); {
 		case from.envoy && (4*due > 5*every || 4*every > 5*due):
 			every = due

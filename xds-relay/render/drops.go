@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"strconv"
 
+	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	celv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/filters/cel/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
@@ -17,6 +20,9 @@ import (
 
 // reasonDropped is the value of x-pentad-reason in an Envoy's answer to a dropped call.
 const reasonDropped = "DROPPED"
+
+// Conditions in CEL for an Envoy's answer.
+const wasDropped, toShedCluster = "response.code_details.contains('drop_overload')", "xds.cluster_name.contains('|shed=')"
 
 // shedName returns the name of the cluster that drops the calls of one importance to a port, such as orders:grpc|shed=4.
 func shedName(port string, importance int32) string {
@@ -55,10 +61,32 @@ func (v View) shedAssignments(s *catalog.Service, p *modelpb.Port, b *builder) {
 		name := shedName(portName(s.Name, p), importance)
 		b.add(encode(TypeEndpoint, name, &endpointv3.ClusterLoadAssignment{
 			ClusterName: name, Endpoints: endpoints,
-			Policy: &endpointv3.ClusterLoadAssignment_Policy{DropOverloads: []*endpointv3.ClusterLoadAssignment_Policy_DropOverload{
-				{Category: fmt.Sprint("importance-", importance), DropPercentage: percent(100)},
-			}},
+			Policy: dropAll(fmt.Sprint("importance-", importance)),
 		}))
+	}
+}
+
+func dropAll(category string) *endpointv3.ClusterLoadAssignment_Policy {
+	return &endpointv3.ClusterLoadAssignment_Policy{DropOverloads: []*endpointv3.ClusterLoadAssignment_Policy_DropOverload{
+		{Category: category, DropPercentage: percent(100)},
+	}}
+}
+
+// reportNoEndpoint lets an Envoy drop the calls to a cluster without endpoints. They fail anyway, and it reports them only as drops.
+func (v View) reportNoEndpoint(a *endpointv3.ClusterLoadAssignment) {
+	if v.Reports && (v.Class == ClassEnvoy || v.Class == ClassGateway) && len(a.GetEndpoints()) == 0 {
+		a.Policy = dropAll("no-endpoint")
+	}
+}
+
+// noEndpointReply gives the calls that reportNoEndpoint drops the text that Envoy has for a cluster without endpoints.
+func noEndpointReply() *hcmv3.ResponseMapper {
+	condition, _ := pack(&celv3.ExpressionFilter{Expression: wasDropped + " && !" + toShedCluster}) // a constant can always be encoded
+	return &hcmv3.ResponseMapper{
+		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ExtensionFilter{ExtensionFilter: &accesslogv3.ExtensionFilter{
+			Name: "envoy.access_loggers.extension_filters.cel", ConfigType: &accesslogv3.ExtensionFilter_TypedConfig{TypedConfig: condition},
+		}}},
+		Body: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: "no healthy upstream"}},
 	}
 }
 
@@ -81,7 +109,7 @@ func (v View) shedEndpoints(s *catalog.Service, p *modelpb.Port) (all []*endpoin
 // and of other Envoys. Envoy adds no empty value, so other answers stay as they are.
 func droppedHeaders() (all []*corev3.HeaderValueOption) {
 	for _, h := range [][2]string{{"grpc-retry-pushback-ms", "-1"}, {"x-envoy-ratelimited", "true"}, {"x-pentad-reason", reasonDropped}} {
-		all = append(all, addHeader(h[0], "%CEL(response.code_details.contains('drop_overload') ? '"+h[1]+"' : '')%", overwrite).GetAppend())
+		all = append(all, addHeader(h[0], "%CEL("+wasDropped+" && "+toShedCluster+" ? '"+h[1]+"' : '')%", overwrite).GetAppend())
 	}
 	return all
 }

@@ -34,6 +34,7 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 			assignment.Endpoints = append(assignment.Endpoints, v.localities(share, uint32(priority), state, to)...)
 		}
 	}
+	v.reportNoEndpoint(assignment)
 	if v.broken.has(breakWeights) {
 		for _, l := range assignment.GetEndpoints() {
 			l.LoadBalancingWeight = nil

@@ -142,7 +142,7 @@ func scopedBy(header string) *hcmv3.HttpConnectionManager_ScopedRoutes {
 }
 
 // unknownHost replaces Envoy's 404 for a host that names no service. Callers would take it for an answer of the service, and gRPC
-// callers would get UNIMPLEMENTED.
+// callers would get UNIMPLEMENTED. The result also has noEndpointReply.
 func unknownHost() *hcmv3.LocalReplyConfig {
 	return &hcmv3.LocalReplyConfig{Mappers: []*hcmv3.ResponseMapper{{
 		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ResponseFlagFilter{
@@ -152,7 +152,7 @@ func unknownHost() *hcmv3.LocalReplyConfig {
 		Body: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{
 			InlineString: "pentad: no cluster exports the service and port that the request names as its host\n",
 		}},
-	}}}
+	}, noEndpointReply()}}
 }
 
 func tcpListener(name string, at netip.AddrPort, cluster string) (Resource, error) {

@@ -472,6 +472,14 @@ resources:
                 flags:
                 - NR
             status_code: 503
+          - body:
+              inline_string: no healthy upstream
+            filter:
+              extension_filter:
+                name: envoy.access_loggers.extension_filters.cel
+                typed_config:
+                  '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                  expression: response.code_details.contains('drop_overload') && !xds.cluster_name.contains('|shed=')
         merge_slashes: true
         normalize_path: true
         path_with_escaped_slashes_action: REJECT_REQUEST

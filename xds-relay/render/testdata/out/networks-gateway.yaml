@@ -380,6 +380,14 @@ resources:
                 flags:
                 - NR
             status_code: 503
+          - body:
+              inline_string: no healthy upstream
+            filter:
+              extension_filter:
+                name: envoy.access_loggers.extension_filters.cel
+                typed_config:
+                  '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                  expression: response.code_details.contains('drop_overload') && !xds.cluster_name.contains('|shed=')
         request_headers_timeout: 30s
         scoped_routes:
           name: services

@@ -418,18 +418,18 @@ resources:
     - append_action: OVERWRITE_IF_EXISTS_OR_ADD
       header:
         key: grpc-retry-pushback-ms
-        value: '%CEL(response.code_details.contains(''drop_overload'') ? ''-1'' :
-          '''')%'
+        value: '%CEL(response.code_details.contains(''drop_overload'') && xds.cluster_name.contains(''|shed='')
+          ? ''-1'' : '''')%'
     - append_action: OVERWRITE_IF_EXISTS_OR_ADD
       header:
         key: x-envoy-ratelimited
-        value: '%CEL(response.code_details.contains(''drop_overload'') ? ''true''
-          : '''')%'
+        value: '%CEL(response.code_details.contains(''drop_overload'') && xds.cluster_name.contains(''|shed='')
+          ? ''true'' : '''')%'
     - append_action: OVERWRITE_IF_EXISTS_OR_ADD
       header:
         key: x-pentad-reason
-        value: '%CEL(response.code_details.contains(''drop_overload'') ? ''DROPPED''
-          : '''')%'
+        value: '%CEL(response.code_details.contains(''drop_overload'') && xds.cluster_name.contains(''|shed='')
+          ? ''DROPPED'' : '''')%'
     retry_policy:
       host_selection_retry_max_attempts: "5"
       num_retries: 3
