@@ -51,8 +51,11 @@ func newShiftApproveCommand() *cobra.Command {
 --plan-hash the command doesn't ask: it approves the plan with that hash, and fails if the plan is another one.`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			found, err := c.TrafficShifts().Explain(cmd.Context(), args[0])
+			if hash != "" && err == nil { // an approval by hash doesn't depend on the explanation
+				writeShiftWarnings(cmd.ErrOrStderr(), found)
+			}
 			if hash == "" {
-				found, err := c.TrafficShifts().Explain(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}

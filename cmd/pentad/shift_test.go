@@ -52,7 +52,7 @@ func TestTextsOfAgentsAndOperatorsCannotChangeTheTerminal(t *testing.T) {
 	var out bytes.Buffer
 	err := writeShift(&out, &answers.Shift{
 		Message: text, Waits: text, TimeZone: text, Checks: []answers.ShiftCheck{{Check: text, Why: text}}, Problems: []answers.ShiftProblem{{Message: text}},
-		Services: []answers.ShiftService{{Centers: []answers.ShiftCenter{{Limit: text}}}},
+		Warnings: []string{text}, Services: []answers.ShiftService{{Centers: []answers.ShiftCenter{{Limit: text}}}},
 	})
 	if got := out.String(); err != nil || strings.Contains(got, "\x1b") || strings.Contains(got, "\nb") {
 		t.Errorf("got %q, %v", got, err)

@@ -31,6 +31,7 @@ func writeShift(out io.Writer, s *answers.Shift) error {
 		}
 	}
 	fmt.Fprintf(b, "%s: %s, plan %s\n", s.Name, s.Phase, s.PlanHash)
+	writeShiftWarnings(b, s)
 	line("runs", strings.TrimSpace(fmt.Sprintf("from %s until %s %s", cmp.Or(s.Start, "its approval"), s.End, s.TimeZone)))
 	if s.Phase != string(v1alpha1.ShiftPlanned) {
 		end, _ := time.Parse(time.RFC3339, s.End)
@@ -58,6 +59,12 @@ func writeShift(out io.Writer, s *answers.Shift) error {
 	}
 	_, err := b.WriteTo(out)
 	return err
+}
+
+func writeShiftWarnings(out io.Writer, s *answers.Shift) {
+	for _, warning := range s.Warnings {
+		fmt.Fprintf(out, "WARNING  %s\n", strings.Map(plain.Printed, warning))
+	}
 }
 
 func writeShiftService(b *bytes.Buffer, s answers.ShiftService, hold string) {

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -41,6 +42,10 @@ import (
 //	x-fail: TEXT     fail at the instances whose name contains the text
 //	x-fail-first: N  fail the first N attempts
 //	x-hold: 1        don't answer until the caller leaves
+//	x-stall: TEXT    the same, at the instances whose name contains the text
+//	x-slow: TEXT     answer after slowAnswer at these instances
+//	x-stream: 1      end an HTTP response slowAnswer after its headers
+//	x-reset: 1       reset the stream or the connection
 type fleet struct {
 	*estate
 	calls atomic.Int64
@@ -49,6 +54,8 @@ type fleet struct {
 	// arrivals are keyed by the header x-call.
 	arrivals map[string][]arrival
 }
+
+const slowAnswer = 700 * time.Millisecond
 
 // arrival is an attempt that has reached an instance.
 type arrival struct {
@@ -104,16 +111,27 @@ func (f *fleet) answer(name string, w http.ResponseWriter, r *http.Request) {
 	f.arrivals[id] = append(f.arrivals[id], arrival{name, r.Header})
 	attempt := len(f.arrivals[id])
 	f.mu.Unlock()
-	if r.Header.Get("x-hold") != "" {
+	named := func(header string) bool {
+		return r.Header.Get(header) != "" && strings.Contains(name, r.Header.Get(header))
+	}
+	switch {
+	case r.Header.Get("x-hold") != "" || named("x-stall"):
 		<-r.Context().Done()
 		return
+	case r.Header.Get("x-reset") != "":
+		panic(http.ErrAbortHandler)
+	case named("x-slow"):
+		time.Sleep(slowAnswer)
 	}
 	first, _ := strconv.Atoi(r.Header.Get("x-fail-first"))
-	fails := attempt <= first || r.Header.Get("x-fail") != "" && strings.Contains(name, r.Header.Get("x-fail"))
+	fails := attempt <= first || named("x-fail")
 	w.Header().Set(instanceHeader, name)
 	if !strings.HasPrefix(r.Header.Get("content-type"), "application/grpc") {
 		if fails {
 			w.WriteHeader(http.StatusServiceUnavailable)
+		} else if r.Header.Get("x-stream") != "" {
+			_ = http.NewResponseController(w).Flush()
+			time.Sleep(slowAnswer)
 		}
 		return
 	}

@@ -43,11 +43,13 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 	for i, verdict := range seen.Checks {
 		if !o.Status.Phase.Running() {
 			verdict = Verdict{Unknown, "checks run from the start"}
+		} else if verdict.Why == nothingToJudge {
+			verdict.Is = Unknown
 		}
 		out.Checks = append(out.Checks, answers.ShiftCheck{Check: describeCheck(o.Spec.Checks[i]), Answer: string(verdict.Is), Why: verdict.Why})
 	}
 	if o.Status.Phase != v1alpha1.ShiftReturning {
-		out.Problems = r.problems()
+		out.Warnings, out.Problems = r.warnings(), r.problems()
 	}
 	return out
 }
@@ -82,7 +84,7 @@ func (r *run) explainSteered(spec v1alpha1.ShiftService, loads Amounts) answers.
 		if goal == nil || len(shares) == 0 || shares.distance(goal) < 1e-3 {
 			break
 		}
-		shares = stride(shares, goal, float64(r.spec.Ramp.StepPercent)/100)
+		shares = s.advance(shares, goal, float64(r.spec.Ramp.StepPercent)/100)
 		out.Steps = append(out.Steps, s.arrivalOf(shares))
 	}
 	room := Amounts{}
@@ -102,6 +104,9 @@ func (r *run) explainSteered(spec v1alpha1.ShiftService, loads Amounts) answers.
 
 // problems returns what would stop the shift if nothing changed.
 func (r *run) problems() (all []answers.ShiftProblem) {
+	if r.futile() != "" {
+		all = append(all, answers.ShiftProblem{Field: "spec.weights", Message: "they apply to none of the services, and no shards move"})
+	}
 	for _, lack := range r.shortages(r.present(), r.atGoal()) {
 		field := fmt.Sprintf("spec.weights[%s]", lack.center)
 		if _, named := r.spec.Weights[lack.center]; !named {
@@ -128,6 +133,9 @@ func (r *run) problems() (all []answers.ShiftProblem) {
 func describeCheck(check v1alpha1.ShiftCheck) string {
 	if check.MaxErrorPercent != nil {
 		return fmt.Sprintf("errors at most %s %%", check.MaxErrorPercent)
+	}
+	if check.MaxMeanLatency != nil {
+		return fmt.Sprintf("mean latency at most %s", check.MaxMeanLatency.Duration)
 	}
 	text := check.Query
 	if check.Min != nil {

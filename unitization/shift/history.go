@@ -124,12 +124,26 @@ func (h *history) noteCalls(totals map[string]Calls, now time.Time, hold time.Du
 	}
 }
 
-// judge judges the errors of a center that gained load. Only the recent windows can be bad: over a long time, errors that all centers had
+// criterion judges the calls of a center in one window. control has those of other centers. alarming says that older calls must not
+// outweigh the verdict.
+type criterion func(calls, control Calls) (verdict Verdict, alarming bool)
+
+// errorsAtMost returns the criterion for a percentage of failed calls.
+func errorsAtMost(limit float64, broken breakage) criterion {
+	return func(calls, control Calls) (Verdict, bool) {
+		return judgeErrors(calls, control, limit, broken), calls.atWorst().exceeds(limit)
+	}
+}
+
+// judge judges a center that gained load. Only the recent windows can be bad: over a long time, errors that all centers had
 // weigh more in a center whose load grew meanwhile. If they have too few calls to tell, the calls since the step began may be enough.
-func (h *history) judge(totals map[string]Calls, center string, gained []string, limit float64, broken breakage) Verdict {
-	in := func(began map[string]Calls) (verdict Verdict, aboveLimit bool) {
+func (h *history) judge(totals map[string]Calls, center string, gained []string, by criterion) Verdict {
+	in := func(began map[string]Calls) (Verdict, bool) {
 		var control, others, latest Calls
 		for name, calls := range totals {
+			if name == noCenter {
+				continue
+			}
 			from := began[name]
 			// If the center got its first calls within the window, the others are compared from then on.
 			if idle := h.idle[center]; idle[center] == began[center] && idle[name].Ended > from.Ended {
@@ -146,19 +160,24 @@ func (h *history) judge(totals map[string]Calls, center string, gained []string,
 		}
 		// Errors that have just risen everywhere weigh more in a center whose load is growing. So it is compared with the latest ones.
 		risen, _ := latest.bounds(sureOfBad)
-		if _, usual := control.bounds(sureOfGood); risen > usual {
+		if _, usual := control.bounds(sureOfGood); risen > usual || latest.meanLatency(-sureOfBad) > control.meanLatency(sureOfGood) {
 			control = latest
 		}
-		calls := totals[center].since(began[center])
-		lower, _ := calls.bounds(sureOfBad)
-		return judgeErrors(calls, control, limit, broken), lower > limit/100
+		return by(totals[center].since(began[center]), control)
 	}
-	long, longAbove := in(h.long.older)
-	if short, shortAbove := in(h.short.older); shortAbove {
-		return worse(short, long)
+	long, longAlarms := in(h.long.older)
+	short, shortAlarms := in(h.short.older)
+	step, stepAlarms := in(h.step)
+	switch {
+	case shortAlarms:
+		return worse(short, long).during("lately")
+	case longAlarms || stepAlarms || long.Is == Good && step.Is != Good:
+		return long.during("lately")
+	case step.Is == Good && short == long && (long.Why == noCalls || long.Why == noLatency):
+		step = Verdict{Unknown, step.Why + ", but lately " + long.Why}
 	}
-	if step, _ := in(h.step); !longAbove && step.Is == Good {
-		return step
-	}
-	return long
+	return step.during("since the last step")
 }
+
+// during adds the window to a verdict.
+func (v Verdict) during(window string) Verdict { return Verdict{v.Is, window + ", " + v.Why} }

@@ -42,16 +42,42 @@ const (
 	muchWorse = 1.5
 	// badRounds is how many results of a query in a row must be outside its limits.
 	badRounds = 3
+	// noCalls is the reason of a verdict without any evidence.
+	noCalls = "no call was reported: gRPC libraries report none that finds no connection"
 )
 
-// Calls counts the calls that instances answered or failed to answer. Those that a guard refused for overload are not included.
-type Calls struct{ Ended, Failed uint64 }
+// Calls counts the calls to one center.
+type Calls struct {
+	// Ended counts the calls that succeeded or failed. Those that a guard refused for overload are not included.
+	Ended, Failed uint64
+	// Issued counts the calls that were sent.
+	Issued uint64
+	// Timed counts the calls whose latency was measured, and Seconds is the sum of these latencies.
+	Timed, Seconds float64
+}
 
-func (c Calls) add(d Calls) Calls { return Calls{c.Ended + d.Ended, c.Failed + d.Failed} }
+func (c Calls) add(d Calls) Calls {
+	return Calls{c.Ended + d.Ended, c.Failed + d.Failed, c.Issued + d.Issued, c.Timed + d.Timed, c.Seconds + d.Seconds}
+}
 
 func (c Calls) since(earlier Calls) Calls {
 	ended := c.Ended - min(c.Ended, earlier.Ended)
-	return Calls{ended, min(ended, c.Failed-min(c.Failed, earlier.Failed))}
+	return Calls{
+		ended, min(ended, c.Failed-min(c.Failed, earlier.Failed)), c.Issued - min(c.Issued, earlier.Issued),
+		max(0, c.Timed-earlier.Timed), max(0, c.Seconds-earlier.Seconds),
+	}
+}
+
+// atWorst counts the calls that were shed or have no outcome as failed.
+func (c Calls) atWorst() Calls {
+	open := c.Issued - min(c.Issued, c.Ended)
+	return c.add(Calls{Ended: open, Failed: open})
+}
+
+// exceeds reports whether more than a percentage of the calls fails, beyond doubt.
+func (c Calls) exceeds(limit float64) bool {
+	lower, _ := c.bounds(sureOfBad)
+	return lower > limit/100
 }
 
 func (c Calls) percent() float64 { return 100 * float64(c.Failed) / float64(max(1, c.Ended)) }
@@ -75,7 +101,11 @@ func judgeErrors(calls, control Calls, limit float64, broken breakage) Verdict {
 		lower, elsewhere = calls.percent()/100, control.percent()/100
 	}
 	said := fmt.Sprintf("%.3g %% of %d calls failed, and the limit is %g %%", calls.percent(), calls.Ended, limit)
-	switch {
+	switch worst := calls.atWorst(); {
+	case lower <= limit/100 && worst.exceeds(limit):
+		return Verdict{Unknown, fmt.Sprintf("%s, but %d more calls were shed or have no outcome", said, worst.Ended-calls.Ended)}
+	case calls.Ended == 0:
+		return Verdict{Unknown, noCalls}
 	case upper <= limit/100:
 		return Verdict{Good, said}
 	case lower <= limit/100:

@@ -207,5 +207,8 @@ func (r *run) finish() Decision {
 	if r.state.Forced {
 		return r.commit(v1alpha1.ShiftDone, "it was ended by force: the weights are back, and the shards are where they were then")
 	}
+	if !r.seen.InForce {
+		return r.commit(v1alpha1.ShiftDone, "everything is taken back, but not all relays have confirmed it: their data planes may still have weights and drops")
+	}
 	return r.commit(v1alpha1.ShiftDone, "everything is back")
 }

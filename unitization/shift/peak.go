@@ -71,8 +71,10 @@ type shortage struct {
 }
 
 // shortages returns the centers that a change of the shares gives more load at the peak than they can carry.
-func (r *run) shortages(from, to layout) (all []shortage) {
-	before, after := r.atPeak(from), r.atPeak(to)
+func (r *run) shortages(from, to layout) []shortage { return r.overloads(r.atPeak(from), r.atPeak(to)) }
+
+// overloads returns the centers whose load grows to more than they can carry.
+func (r *run) overloads(before, after map[string]Amounts) (all []shortage) {
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		s := r.seen.Services[name]
 		if _, steered := r.spec.Service(name); !steered && s.PerInstance == 0 {

@@ -1,6 +1,7 @@
 package shift
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -24,7 +25,7 @@ const (
 // table then.
 func (r *run) goal(name string) Amounts {
 	s := r.seen.Services[name]
-	if len(r.spec.Weights) == 0 {
+	if len(r.spec.Weights) == 0 || s.pinned() {
 		return nil
 	}
 	goal := Amounts{}
@@ -109,6 +110,14 @@ func stride(shares, goal Amounts, limit float64) Amounts {
 	return shares.moved(gains.times(limit/gains.Sum()), shares.above(goal))
 }
 
+// advance is stride, but takes a service with units to its goal in one step if the steps between would move no calls.
+func (s *Service) advance(shares, goal Amounts, limit float64) Amounts {
+	if s.Owners != nil && s.arrivalOf(shares).distance(s.arrivalOf(goal)) < leastChange {
+		return goal
+	}
+	return stride(shares, goal, limit)
+}
+
 // stepOf returns the shares of a service after the next step of the ramp, or false if it has reached its goal. Nil shares remove the table.
 func (r *run) stepOf(name string) (Amounts, bool) {
 	s, shifted, goal := r.seen.Services[name], r.shifted(name), r.goal(name)
@@ -123,7 +132,7 @@ func (r *run) stepOf(name string) (Amounts, bool) {
 	if maps.Equal(shifted.Shares, goal.rounded()) {
 		return goal, s.Owners == nil && s.arrival(tableOf(shifted.Table)).distance(goal) > drift+noise/math.Sqrt(s.Demand.Sum())
 	}
-	return stride(r.origin(name), goal, limit), true
+	return s.advance(r.origin(name), goal, limit), true
 }
 
 // unwatched returns why the present step is not known to be good yet, or an empty string (rules 8 and 9).
@@ -162,14 +171,14 @@ func (r *run) ramp() Decision {
 			steps[spec.Name], after[spec.Name] = shares, r.seen.Services[spec.Name].arrivalOf(shares)
 		}
 	}
-	if len(steps) == 0 && r.state.Phase == v1alpha1.ShiftInForce {
-		return Decision{}
+	if why := cmp.Or(r.futile(), r.misplaced()); why != "" && r.state.Phase == v1alpha1.ShiftInForce {
+		return r.commit(v1alpha1.ShiftRamping, why)
+	}
+	if len(steps) == 0 {
+		return r.reach()
 	}
 	if why := r.unwatched(); why != "" {
 		return waits(why)
-	}
-	if len(steps) == 0 {
-		return r.commit(v1alpha1.ShiftInForce, "the load is where the spec wants it, and the checks are good")
 	}
 	if r.seen.Switchover != "" {
 		return waits(fmt.Sprintf("switchover %s goes first", r.seen.Switchover))

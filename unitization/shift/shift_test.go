@@ -113,7 +113,7 @@ func falseAlarms(failing float64, broken breakage) (stopped int) {
 					calls.Failed++
 				}
 			}
-			if judgeErrors(calls, Calls{calls.Ended * 100, uint64(float64(calls.Ended) * 0.5)}, 1, broken).Is == Bad {
+			if judgeErrors(calls, Calls{Ended: calls.Ended * 100, Failed: uint64(float64(calls.Ended) * 0.5)}, 1, broken).Is == Bad {
 				stopped++
 				break
 			}
@@ -261,7 +261,7 @@ func TestCentersThatAllGainedAreComparedWithEachOther(t *testing.T) {
 	h := &history{}
 	h.noteCalls(nil, start, time.Minute, true, true)
 	for failed, want := range map[uint64]Answer{500: Unknown, 0: Bad} {
-		if got := h.judge(map[string]Calls{"a": {10000, 500}, "b": {10000, failed}}, "a", []string{"a", "b"}, 1, 0); got.Is != want {
+		if got := h.judge(map[string]Calls{"a": {Ended: 10000, Failed: 500}, "b": {Ended: 10000, Failed: failed}}, "a", []string{"a", "b"}, errorsAtMost(1, 0)); got.Is != want {
 			t.Errorf("with %d errors in the other center: got %+v, want %s", failed, got, want)
 		}
 	}
@@ -322,12 +322,12 @@ func TestErrorsThatAllCentersHadLongAgoAreNotBlamedOnTheOneThatGrew(t *testing.T
 	for second := range 600 {
 		a, c := Calls{Ended: 1000}, Calls{Ended: 100}
 		if second < 100 { // c has most of the calls, and 5 % fail everywhere
-			a, c = Calls{100, 5}, Calls{1000, 50}
+			a, c = Calls{Ended: 100, Failed: 5}, Calls{Ended: 1000, Failed: 50}
 		}
-		totals = map[string]Calls{"a": {totals["a"].Ended + a.Ended, totals["a"].Failed + a.Failed}, "c": {totals["c"].Ended + c.Ended, totals["c"].Failed + c.Failed}}
+		totals = map[string]Calls{"a": {Ended: totals["a"].Ended + a.Ended, Failed: totals["a"].Failed + a.Failed}, "c": {Ended: totals["c"].Ended + c.Ended, Failed: totals["c"].Failed + c.Failed}}
 		h.noteCalls(totals, start.Add(time.Duration(second)*time.Second), 10*time.Second, false, false)
 	}
-	if got := h.judge(totals, "c", []string{"c"}, 1, 0); got.Is != Good {
+	if got := h.judge(totals, "c", []string{"c"}, errorsAtMost(1, 0)); got.Is != Good {
 		t.Errorf("got %+v, want good", got)
 	}
 }
@@ -337,12 +337,12 @@ func TestErrorsEverywhereAreNotBlamedOnACenterThatHasJustGotItsFirstCalls(t *tes
 	for second := range 20 {
 		a, c := Calls{Ended: 10000}, Calls{}
 		if second >= 18 {
-			a, c = Calls{10000, 500}, Calls{1000, 50}
+			a, c = Calls{Ended: 10000, Failed: 500}, Calls{Ended: 1000, Failed: 50}
 		}
 		totals = map[string]Calls{"a": totals["a"].add(a), "c": totals["c"].add(c)}
 		h.noteCalls(totals, start.Add(time.Duration(second)*time.Second), time.Minute, false, false)
 	}
-	if got := h.judge(totals, "c", []string{"c"}, 1, 0); got.Is != Unknown {
+	if got := h.judge(totals, "c", []string{"c"}, errorsAtMost(1, 0)); got.Is != Unknown {
 		t.Errorf("got %+v, want unknown", got)
 	}
 }
@@ -394,12 +394,12 @@ func TestErrorsEverywhereAreNotBlamedOnACenterWhoseLoadHasJustGrown(t *testing.T
 	for second := range 20 {
 		a, c := Calls{Ended: 10000}, Calls{Ended: 100}
 		if second >= 18 {
-			a, c = Calls{10000, 500}, Calls{2000, 100}
+			a, c = Calls{Ended: 10000, Failed: 500}, Calls{Ended: 2000, Failed: 100}
 		}
 		totals = map[string]Calls{"a": totals["a"].add(a), "c": totals["c"].add(c)}
 		h.noteCalls(totals, start.Add(time.Duration(second)*time.Second), time.Minute, false, false)
 	}
-	if got := h.judge(totals, "c", []string{"c"}, 1, 0); got.Is != Unknown {
+	if got := h.judge(totals, "c", []string{"c"}, errorsAtMost(1, 0)); got.Is != Unknown {
 		t.Errorf("got %+v, want unknown", got)
 	}
 }

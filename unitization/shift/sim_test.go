@@ -166,7 +166,7 @@ func (s *simulation) serve(t int) (load, safe Amounts) {
 			failing = 0.2
 		}
 		total := now.calls[center]
-		now.calls[center] = Calls{total.Ended + uint64(calls), total.Failed + uint64(calls*failing*(0.8+0.4*s.rng.Float64()))}
+		now.calls[center] = Calls{Ended: total.Ended + uint64(calls), Failed: total.Failed + uint64(calls*failing*(0.8+0.4*s.rng.Float64()))}
 	}
 	return load, truth.carries()
 }

@@ -26,7 +26,7 @@ type Sample struct {
 	Services map[string]*Service
 	// WarmUp has the time that the instances of each service need to warm up.
 	WarmUp map[string]time.Duration
-	// Calls has running totals, by service and center.
+	// Calls has running totals, by service and center. The empty center has the calls that failed before they reached one.
 	Calls map[string]map[string]Calls
 	// Results has the latest result of each query in each cluster.
 	Results []Result
@@ -80,6 +80,9 @@ type queryKey struct {
 // Observe adds a sample, and returns what follows from it and from the earlier ones. Times must not go back.
 func (w *Watch) Observe(o *v1alpha1.TrafficShift, sample Sample) Seen {
 	now, key := sample.Now, stepKey{o.Status.Phase, o.Status.Step, o.Status.Shards}
+	if key.phase == v1alpha1.ShiftInForce || key.phase == v1alpha1.ShiftPreparing { // these phases begin no step, so the windows go on
+		key.phase = v1alpha1.ShiftRamping
+	}
 	resumed := key.phase != w.step.phase && !w.step.phase.Running() || w.step.phase == v1alpha1.ShiftRolledBack
 	if key != w.step {
 		w.step, w.revision, w.since, w.inForce = key, sample.Revision, now, time.Time{}
@@ -106,49 +109,6 @@ func (w *Watch) Observe(o *v1alpha1.TrafficShift, sample Sample) Seen {
 	w.noteResults(o, sample)
 	seen.Checks = w.judge(o, seen, sample.Calls)
 	return seen
-}
-
-// judge returns the verdicts of all checks.
-func (w *Watch) judge(o *v1alpha1.TrafficShift, seen Seen, calls map[string]map[string]Calls) (all []Verdict) {
-	r, gained := newRun(o, seen), map[string][]string{}
-	for _, spec := range o.Spec.Services {
-		gained[spec.Name] = r.gained(spec.Name)
-	}
-	anywhere := slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(gained))...))))
-	for i, check := range o.Spec.Checks {
-		if check.MaxErrorPercent == nil {
-			all = append(all, judgeQuery(check, w.readings(o, i, seen.Now), anywhere, w.broken))
-			continue
-		}
-		verdict, first := Verdict{Good, "no center has gained load"}, true
-		for _, spec := range o.Spec.Services {
-			for _, center := range gained[spec.Name] {
-				of := w.services[spec.Name].judge(calls[spec.Name], center, gained[spec.Name], check.MaxErrorPercent.Float(), w.broken)
-				of.Why = fmt.Sprintf("%s in %s: %s", spec.Name, center, of.Why)
-				if first {
-					verdict, first = of, false
-				}
-				verdict = worse(verdict, of)
-			}
-		}
-		all = append(all, verdict)
-	}
-	return all
-}
-
-// gained returns the centers that the shift has given more load, sorted. It leaves out those without ready instances: their calls fail over.
-func (r *run) gained(name string) (centers []string) {
-	s, shifted := r.seen.Services[name], r.shifted(name)
-	now := amountsOf(shifted.Shares)
-	if s.Owners != nil && (shifted.Shares != nil || r.state.Shards.Moved != "") {
-		now = s.arrival(tableOf(shifted.Table))
-	}
-	for center, gain := range now.above(amountsOf(shifted.Before)).sorted() {
-		if gain > noShare && s.Centers[center].Ready > 0 {
-			centers = append(centers, center)
-		}
-	}
-	return centers
 }
 
 // queryHistory is the recent past of one query in one cluster.

@@ -168,7 +168,7 @@ func (c *reconciler) reconcile(_ context.Context, r contract.Request[*v1alpha1.T
 		c.reason, c.since = text, r.Now
 	}
 	c.stepped = d.State != nil && (c.refusal == "" || r.Now.Sub(c.refused) >= waitsDelay)
-	message := shift.Shorten("waits: " + d.Waits)
+	message := shift.Shorten(shift.Waiting + d.Waits)
 	switch {
 	case c.stepped:
 		result.Status = &v1alpha1.TrafficShiftStatus{ShiftState: *d.State}

@@ -2,6 +2,7 @@ package trafficshift
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -138,11 +139,14 @@ func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, nam
 		c.Utilisation, _ = arriving[name].Utilisation.Value()
 		service.Centers[name] = c
 	}
-	calls := map[string]shift.Calls{}
+	totals, calls := map[string]load.Counts{}, map[string]shift.Calls{}
 	for key, total := range reported.Totals {
-		if c := calls[key.Center]; key.Center != "" {
-			calls[key.Center] = shift.Calls{Ended: c.Ended + total.Succeeded + total.Failed, Failed: c.Failed + total.Failed}
-		}
+		// Whole milliseconds give the same sum in any order, so the totals change only with new calls.
+		total.Latency.Sum = math.Round(1000 * total.Latency.Sum)
+		totals[key.Center] = totals[key.Center].Add(total)
+	}
+	for center, c := range totals {
+		calls[center] = shift.Calls{Ended: c.Succeeded + c.Failed, Failed: c.Failed, Issued: c.Issued, Timed: c.Latency.Count, Seconds: c.Latency.Sum / 1000}
 	}
 	sample.Services[name], sample.Calls[name] = service, calls
 }
