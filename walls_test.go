@@ -39,6 +39,7 @@ var walls = []wall{
 	{"federation/events", []string{"crds"}},
 	{"federation/apiserver", []string{"federation/events", "federation/intent", "federation/feed", "federation/model", "crds", "process/beat"}},
 	{"federation/tiers", []string{"federation/catalog", "federation/model", "crds", "process/planted"}},
+	{"federation/internal/targets", []string{"federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/load", "federation/model", "crds", "process/beat"}},
 	{"federation/survey", []string{"federation/load", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
 	{"federation/whereis", []string{"federation/load", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
 	{"federation/catalog", []string{"federation/feed", "federation/model", "crds"}},

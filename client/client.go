@@ -43,6 +43,8 @@ type endpoint struct {
 	url  string
 	rest *rest.RESTClient
 	http *http.Client
+	// context is the server's context in the kubeconfig, if there is one.
+	context string
 }
 
 // New returns a Client. It doesn't connect yet.

@@ -49,6 +49,14 @@ func (c *Client) call(ctx context.Context, r repetition, do func(context.Context
 		attempt, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		traced, sent := trace(attempt)
+		if r == once {
+			// A frozen server accepts connections, but completes no handshake. A write that is not sent yet can go elsewhere.
+			defer time.AfterFunc(c.readAttempt, func() {
+				if !sent.Load() && len(c.endpoints) > 1 {
+					cancel()
+				}
+			}).Stop()
+		}
 		err := do(traced, e.rest)
 		if r == once && mayBeApplied(err, sent.Load()) {
 			return false, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)

@@ -49,7 +49,8 @@ func FromKubeconfigs(paths []string, context string) (*Client, error) {
 
 func fromKubeconfig(path string, file *api.Config) (*Client, error) {
 	var configs []*rest.Config
-	for _, name := range contexts(file) {
+	names := contexts(file)
+	for _, name := range names {
 		config, err := clientcmd.NewNonInteractiveClientConfig(*file, name, nil, nil).ClientConfig()
 		if err != nil {
 			return nil, fmt.Errorf("client: kubeconfig %s: context %q: %w", path, name, err)
@@ -62,7 +63,14 @@ func fromKubeconfig(path string, file *api.Config) (*Client, error) {
 		}
 		configs = append(configs, config)
 	}
-	return newClient(configs, nil, 0)
+	c, err := newClient(configs, nil, 0)
+	if err != nil {
+		return nil, err
+	}
+	for i, name := range names {
+		c.endpoints[i].context = name
+	}
+	return c, nil
 }
 
 // inForce returns an error if the client certificate has expired or is not valid yet. Servers would only answer that the caller is

@@ -7,6 +7,11 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 )
 
+// kubeconfigAdvice begins each new kubeconfig. The format has neither a timeout nor a list of servers to try.
+const kubeconfigAdvice = `# kubectl uses only the server of the current context. If it hangs or fails, switch to a working one:
+#   kubectl config use-context "$(pentad context)"
+`
+
 // Kubeconfig is the content of a new kubeconfig for one user. It contains all servers of a federation, each as a cluster and a
 // context. FromKubeconfig uses all of them; kubectl uses the one of its context.
 type Kubeconfig struct {
@@ -37,5 +42,9 @@ func (k Kubeconfig) Encode() ([]byte, error) {
 		config.Contexts[server.Name] = &api.Context{Cluster: server.Name, AuthInfo: k.User}
 		config.CurrentContext = cmp.Or(config.CurrentContext, server.Name)
 	}
-	return clientcmd.Write(*config)
+	content, err := clientcmd.Write(*config)
+	if err != nil {
+		return nil, err
+	}
+	return append([]byte(kubeconfigAdvice), content...), nil
 }

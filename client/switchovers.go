@@ -33,8 +33,8 @@ func (s Switchovers) Approve(ctx context.Context, name, planHash string) (*v1alp
 	return s.approve(ctx, name, &v1alpha1.SwitchoverApproval{PlanHash: planHash})
 }
 
-// ApproveIgnoringPrecheck is like Approve, but also begins a switchover while a check of one of its stores is red. The server records that
-// in its audit log and in an event.
+// ApproveIgnoringPrecheck is like Approve, but also begins a switchover while a check of one of its stores or target cells is red. The server
+// records that in its audit log and in an event.
 func (s Switchovers) ApproveIgnoringPrecheck(ctx context.Context, name, planHash string) (*v1alpha1.Switchover, error) {
 	return s.approve(ctx, name, &v1alpha1.SwitchoverApproval{PlanHash: planHash, IgnorePrecheck: true})
 }

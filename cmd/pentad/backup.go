@@ -35,7 +35,7 @@ wrong flag, file or folder (nothing was written).`,
 			if dataDir != "" {
 				return backupFolder(cmd.OutOrStdout(), dataDir, out)
 			}
-			c, err := cli.KubeconfigOf(cmd).Open()
+			c, err := cli.Connect(cmd)
 			if err != nil {
 				return err
 			}

@@ -117,7 +117,7 @@ func newDrainCommand(p place) *cobra.Command {
 			if len(outlook.Units) == 0 {
 				return nil
 			}
-			return evacuate(cmd.Context(), out, c, p.evacuation(args[0]), args[0])
+			return evacuate(cmd.Context(), out, c, p.evacuation(args[0]))
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only show what would leave and what would stay")
@@ -135,19 +135,26 @@ func writeOutlook(out io.Writer, o *client.DrainOutlook) {
 }
 
 // evacuate creates a Switchover that moves units and stores out, unless one is planned or running, and writes the next step.
-func evacuate(ctx context.Context, out io.Writer, c *client.Client, what v1alpha1.Evacuation, name string) error {
+func evacuate(ctx context.Context, out io.Writer, c *client.Client, what v1alpha1.Evacuation) error {
 	all, err := c.Switchovers().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return err
 	}
 	at := slices.IndexFunc(all.Items, func(s v1alpha1.Switchover) bool {
-		return s.Spec.Evacuate != nil && *s.Spec.Evacuate == what && !s.Spec.DryRun && !s.Status.Phase.Ended()
+		if s.Spec.Evacuate == nil || *s.Spec.Evacuate != what || s.Spec.DryRun || s.Status.Phase.Ended() {
+			return false
+		}
+		if s.Status.Phase.Running() || s.Spec.Mode == v1alpha1.SwitchoverDisaster { // a drain must not suggest a plan that may lose data
+			return s.Status.Phase.Running()
+		}
+		e, err := c.ExplainSwitchover(ctx, s.Name)
+		return err == nil && !e.Obsolete
 	})
 	var s *v1alpha1.Switchover
 	if at >= 0 {
 		s = &all.Items[at]
 	} else if s, err = c.Switchovers().Create(ctx, &v1alpha1.Switchover{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: "drain-" + name + "-"},
+		ObjectMeta: metav1.ObjectMeta{GenerateName: drainPrefix(what)},
 		Spec:       v1alpha1.SwitchoverSpec{Mode: v1alpha1.SwitchoverPlanned, Evacuate: &what},
 	}, metav1.CreateOptions{}); err != nil {
 		return fmt.Errorf("plain services leave, but the units can't: %w", err)
@@ -160,12 +167,41 @@ func evacuate(ctx context.Context, out io.Writer, c *client.Client, what v1alpha
 	return nil
 }
 
+// drainPrefix returns the metadata.generateName of a drain's Switchover, by which withdraw finds it.
+func drainPrefix(what v1alpha1.Evacuation) string { return "drain-" + what.Region + what.Center + "-" }
+
+// withdraw aborts the Switchovers that drains of a center or of its region have created, unless they have begun.
+func withdraw(ctx context.Context, out io.Writer, c *client.Client, name string) error {
+	center, err := c.Centers().Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
+	all, err := c.Switchovers().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	for _, s := range all.Items {
+		switch what := s.Spec.Evacuate; {
+		case what == nil || s.GenerateName != drainPrefix(*what) || s.Spec.Mode != v1alpha1.SwitchoverPlanned:
+		case what.Center != name && what.Region != center.Spec.Region:
+		case s.Status.Phase.Running():
+			fmt.Fprintf(out, "Switchover %s has begun, and still moves units out of %s. To stop it, run: pentad switchover abort %[1]s\n", s.Name, name)
+		case s.Status.Phase == v1alpha1.PhasePlanned:
+			if _, err := c.Switchovers().Abort(ctx, s.Name, "withdrawn, because center "+name+" is no longer drained"); err != nil {
+				return err
+			}
+			fmt.Fprintf(out, "Switchover %s is withdrawn.\n", s.Name)
+		}
+	}
+	return nil
+}
+
 func newUndrainCommand(p place) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "undrain NAME",
 		Short: "Bring the traffic back to a " + p.kind,
 		Long: "Bring the traffic back to a " + p.kind + `. The traffic of plain services returns at once. Units stay where they are, until a
-Switchover with returnToBaseline brings them back.`,
+Switchover with returnToBaseline brings them back. If the drain's Switchover still waits for approval, it is withdrawn.`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			centers, err := p.centers(cmd.Context(), c, args[0])
@@ -178,9 +214,12 @@ Switchover with returnToBaseline brings them back.`,
 				case err != nil:
 					return err
 				case was:
-					fmt.Fprintf(cmd.OutOrStdout(), "Center %s gets traffic again. To bring its units back, create a Switchover with returnToBaseline.\n", center)
+					fmt.Fprintf(cmd.OutOrStdout(), "Center %s gets traffic again. If units have left it, run: pentad switchover create --to-baseline\n", center)
 				default:
 					fmt.Fprintf(cmd.OutOrStdout(), "Center %s was not drained.\n", center)
+				}
+				if err := withdraw(cmd.Context(), cmd.OutOrStdout(), c, center); err != nil {
+					return fmt.Errorf("withdraw the Switchover of the drain: %w: run the command again", err)
 				}
 			}
 			return nil

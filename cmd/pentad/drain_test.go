@@ -67,6 +67,21 @@ func TestCentersAreDrainedByCommands(t *testing.T) {
 	name := regexp.MustCompile(`drain-hz-a-\w+`).FindString(said)
 	demand(t, a.pentad("switchover", "explain", name, by), "if it began now:", "Frozen", "It waits for the approval")
 	demand(t, a.fails("region", "drain", "hangzou", by), `region "hangzou" has no center`, "hangzhou, shanghai")
+
+	// An undrain withdraws the Switchovers of the center's and the region's drains, but not an operator's own.
+	ofRegion := regexp.MustCompile(`drain-hangzhou-\w+`).FindString(a.pentad("region", "drain", "hangzhou", by))
+	own, err := a.command("switchover", "create", "own", "--from-center=hz-a", "--mode=Drill", by).CombinedOutput()
+	if err != nil || !strings.HasPrefix(string(own), "Warning: spec.mode: Drill moves the writers") {
+		t.Errorf("got %q, %v, want the API's warning as kubectl prints it", own, err)
+	}
+	demand(t, string(own), "rz01.sh-a", "To begin it, run: pentad switchover approve own --plan-hash")
+	demand(t, a.pentad("center", "undrain", "hz-a", by), "Switchover "+name+" is withdrawn", "Switchover "+ofRegion+" is withdrawn")
+	demand(t, a.fails("switchover", "approve", name, by), "(Aborted)")
+	demand(t, a.pentad("switchover", "explain", "own", by), "It waits for the approval")
+
+	// A drain doesn't suggest a waiting Disaster.
+	a.pentad("switchover", "create", "--from-region=hangzhou", "--mode=Disaster", "--accept-data-loss", by)
+	demand(t, a.pentad("region", "drain", "hangzhou", by), "approve drain-hangzhou-")
 }
 
 // TestADryRunOfASwitchoverReportsItsSteps also checks that a dry run can't be approved.

@@ -58,7 +58,7 @@ report).`,
 	return cli.Assemble(root, withActions(
 		group("Try", newDevCommand(), newDrillCommand()),
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
-		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand()),
+		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand(), newContextCommand()),
 		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand()),
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),

@@ -76,7 +76,7 @@ func (f *exportFlags) run(cmd *cobra.Command, name string, do func(client.Regist
 	if f.wait < 0 {
 		return process.Usagef("--wait: %s must not be negative", f.wait)
 	}
-	c, err := cli.KubeconfigOf(cmd).Open()
+	c, err := cli.Connect(cmd)
 	if err != nil {
 		return err
 	}

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
@@ -129,24 +126,4 @@ func redoSpec(old *v1alpha1.Switchover, withoutStandby []string) (v1alpha1.Switc
 	}
 	spec.Deadline, spec.WithoutStandby = nil, slices.Compact(slices.Sorted(slices.Values(append(spec.WithoutStandby, withoutStandby...))))
 	return spec, nil
-}
-
-// planSwitchover creates a Switchover whose name starts with prefix, and shows its plan and the command that approves it.
-func planSwitchover(cmd *cobra.Command, c *client.Client, prefix string, spec v1alpha1.SwitchoverSpec) error {
-	s, err := c.Switchovers().Create(cmd.Context(), &v1alpha1.Switchover{ObjectMeta: metav1.ObjectMeta{GenerateName: prefix + "-"}, Spec: spec},
-		metav1.CreateOptions{})
-	if err != nil {
-		return err
-	}
-	out := cmd.OutOrStdout()
-	fmt.Fprintf(out, "%s: %s, waits for your approval\n", s.Name, s.Spec.Mode)
-	writePlan(out, s)
-	// Any server may answer, also one that has not applied the creation yet.
-	_ = wait.PollUntilContextTimeout(cmd.Context(), 50*time.Millisecond, 2*time.Second, true, func(ctx context.Context) (bool, error) {
-		_, err := c.ExplainSwitchover(ctx, s.Name)
-		return !apierrors.IsNotFound(err), nil
-	})
-	writePrecheck(out, readPrecheck(cmd, c, s))
-	fmt.Fprintf(out, "\nTo begin it, run: pentad switchover approve %s --plan-hash %s\n", s.Name, s.Status.PlanHash)
-	return nil
 }

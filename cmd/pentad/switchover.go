@@ -3,19 +3,21 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/object"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/process"
 )
@@ -23,13 +25,13 @@ import (
 func newSwitchoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "switchover",
-		Short: "Move units and stores between centers: list, explain, approve or abort switchovers",
-		Long: `A Switchover is an object of the API. Apply one (see docs/examples), look at its plan, approve it, and follow its progress. See
-docs/guides/run/switchover.md.`,
+		Short: "Move units and stores between centers: create, list, explain, approve or abort switchovers",
+		Long: `A Switchover is an object of the API. Create or apply one (see docs/examples), look at its plan, approve it, and follow its
+progress. See docs/guides/run/switchover.md.`,
 		Args: cli.ExactArgs(),
 	}
 	cmd.AddCommand(object.Commands(v1alpha1.KindSwitchover, (*client.Client).Switchovers)...)
-	cmd.AddCommand(newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand(), newSwitchoverRedoCommand())
+	cmd.AddCommand(newSwitchoverCreateCommand(), newSwitchoverExplainCommand(), newSwitchoverApproveCommand(), newSwitchoverAbortCommand(), newSwitchoverRedoCommand())
 	return cmd
 }
 
@@ -67,14 +69,18 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 		}
 	}
 	writeSteps(out, waiting.Steps)
-	writePrecheck(out, waiting.Precheck)
+	writeAllChecks(out, s, waiting)
 	writeMeasured(out, waiting.Moves)
-	fmt.Fprintf(out, "\n%s\n", waiting.Waiting)
-	for _, detail := range waiting.Details {
-		fmt.Fprintf(out, "  - %s\n", detail)
-	}
+	writeWaiting(out, waiting)
 	if s.Status.Message != "" {
 		fmt.Fprintln(out, s.Status.Message)
+	}
+}
+
+func writeWaiting(out io.Writer, e *client.Explanation) {
+	fmt.Fprintf(out, "\n%s\n", e.Waiting)
+	for _, detail := range e.Details {
+		fmt.Fprintf(out, "  - %s\n", detail)
 	}
 }
 
@@ -132,7 +138,8 @@ func newSwitchoverApproveCommand() *cobra.Command {
 		Long: `Show the plan, and ask for a confirmation. The answer yes approves exactly this plan. With --plan-hash the command doesn't ask:
 it approves the plan with that hash, and fails if the plan has changed.
 
-Stores with keepers have a precheck. The servers refuse the approval while a check is red. See docs/guides/connect/stores/precheck.md.`,
+The servers refuse the approval while a check of a store with keepers is red (docs/guides/connect/stores/precheck.md). Except in a
+Disaster, they also refuse it while a target cell has no ready instance (docs/guides/run/switchover.md).`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			planned, err := c.Switchovers().Get(cmd.Context(), args[0], metav1.GetOptions{})
@@ -145,10 +152,10 @@ Stores with keepers have a precheck. The servers refuse the approval while a che
 			if planned.Spec.DryRun {
 				return process.Usagef("switchover %q is a dry run and moves nothing: create another one without spec.dryRun", planned.Name)
 			}
-			precheck := readPrecheck(cmd, c, planned)
+			checks := readChecks(cmd, c, planned)
 			if hash != "" {
-				writePrecheck(cmd.OutOrStdout(), precheck)
-			} else if hash, err = askApproval(cmd, planned, precheck, ignorePrecheck); err != nil {
+				writeAllChecks(cmd.OutOrStdout(), planned, checks)
+			} else if hash, err = askApproval(cmd, planned, checks, ignorePrecheck); err != nil {
 				return err
 			}
 			approve := c.Switchovers().Approve
@@ -164,30 +171,31 @@ Stores with keepers have a precheck. The servers refuse the approval while a che
 		}),
 	}
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
-	cmd.Flags().BoolVar(&ignorePrecheck, "ignore-precheck", false, "approve although a check of a store is red; the audit log and an event record it")
+	cmd.Flags().BoolVar(&ignorePrecheck, "ignore-precheck", false, "approve although a check of a store or a target cell is red; the audit log and an event record it")
 	return cmd
 }
 
-// readPrecheck returns the precheck of a switchover. A failure doesn't stop the approval, because the server makes the precheck again.
-func readPrecheck(cmd *cobra.Command, c *client.Client, s *v1alpha1.Switchover) []answers.StorePrecheck {
-	if len(s.Status.StorePlan) == 0 {
-		return nil
-	}
+// readChecks returns the checks of a switchover. A failure doesn't stop the approval, because the server checks again.
+func readChecks(cmd *cobra.Command, c *client.Client, s *v1alpha1.Switchover) *client.Explanation {
 	found, err := c.ExplainSwitchover(cmd.Context(), s.Name)
 	if err != nil {
 		plain.Line(cmd.ErrOrStderr(), "pentad: can't show the precheck: %v", err)
-		return nil
+		return &client.Explanation{}
 	}
-	return found.Precheck
+	return found
 }
 
 // askApproval shows the plan and its precheck, and returns the plan's hash if the operator answers yes. It doesn't ask if the server would
 // refuse the approval.
-func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover, precheck []answers.StorePrecheck, ignorePrecheck bool) (string, error) {
+func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover, checks *client.Explanation, ignorePrecheck bool) (string, error) {
 	writePlan(cmd.OutOrStdout(), s)
-	writePrecheck(cmd.OutOrStdout(), precheck)
-	if red := redStores(precheck); len(red) > 0 && !ignorePrecheck {
+	writeAllChecks(cmd.OutOrStdout(), s, checks)
+	if red := redStores(checks.Precheck); len(red) > 0 && !ignorePrecheck {
 		return "", process.Usagef("not approved: the precheck of %s is red: correct what it found, or use --ignore-precheck", plain.Few(red, shownLeft))
+	}
+	if hasRedTarget(s, checks) && !ignorePrecheck {
+		return "", process.Usagef("not approved: cell %s has no ready instance of service %s: start some, or use --ignore-precheck",
+			checks.Targets[0].Cell, checks.Targets[0].Service)
 	}
 	return s.Status.PlanHash, confirm(cmd, fmt.Sprintf("Begin %s (%s)?", s.Name, s.Spec.Mode))
 }
@@ -207,19 +215,44 @@ func newSwitchoverAbortCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll back a switchover that is not committed yet",
-		Args:  cli.ExactArgs("NAME"),
+		Long: `Roll back a switchover that is not committed yet. If it has closed stores, wait up to 10 s until their old primaries are open again,
+and name those that aren't. The abort of a Disaster doesn't wait, because its old primaries may be dead.`,
+		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			s, err := c.Switchovers().Abort(cmd.Context(), args[0], reason)
 			if err != nil {
 				return err
 			}
+			reopening, err := awaitReopening(cmd, c, s)
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
-			if len(s.Status.StorePlan) > 0 && s.Status.FreezeEpoch != "" {
-				fmt.Fprintf(cmd.ErrOrStderr(), "A fenced primary takes no writes until it has opened again. `pentad switchover explain %s` names each that fails.\n", s.Name)
+			if err != nil {
+				plain.Line(cmd.ErrOrStderr(), "pentad: it is unknown whether the old primaries are open again: %v", err)
+			} else if len(reopening.Reopening) > 0 {
+				writeWaiting(cmd.OutOrStdout(), reopening)
 			}
 			return nil
 		}),
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for the history of the switchover")
 	return cmd
+}
+
+// reopenTimeout is how long an abort waits for the old primaries.
+const reopenTimeout = 10 * time.Second
+
+// awaitReopening waits for the old primaries of an aborted switchover, and returns the last explanation.
+func awaitReopening(cmd *cobra.Command, c *client.Client, s *v1alpha1.Switchover) (last *client.Explanation, err error) {
+	if len(s.Status.StorePlan) == 0 || s.Status.FreezeEpoch == "" {
+		return &client.Explanation{}, nil
+	}
+	plain.Line(cmd.ErrOrStderr(), "Rolled back. Checking that the old primaries open again...")
+	// The read is linearizable, so the server that answers next has applied the abort.
+	if _, err := c.Switchovers().Get(cmd.Context(), s.Name, metav1.GetOptions{}); err != nil {
+		return nil, err
+	}
+	_ = wait.PollUntilContextTimeout(cmd.Context(), 200*time.Millisecond, reopenTimeout, true, func(context.Context) (bool, error) {
+		last, err = c.ExplainSwitchover(cmd.Context(), s.Name)
+		return err != nil || len(last.Reopening) == 0 || s.Spec.Mode == v1alpha1.SwitchoverDisaster, nil
+	})
+	return last, err
 }

@@ -220,7 +220,7 @@ func (o *observed) checkFreeze() {
 		}}},
 	}, metav1.CreateOptions{})
 	o.must(err)
-	_, err = o.operator.Switchovers().Approve(o.ctx, made.Name, made.Status.PlanHash)
+	_, err = o.operator.Switchovers().ApproveIgnoringPrecheck(o.ctx, made.Name, made.Status.PlanHash) // only rz01 runs orders
 	o.must(err)
 	const frozen = " center=hz-a unit=rz01 outcome=FROZEN"
 	o.counts(o.beside, "service="+shardedService+" grpc_code=FAILED_PRECONDITION"+frozen, func() { _ = o.rpc(shardedService+":9002", "/a/b", "4", false) })

@@ -46,6 +46,9 @@ type Config struct {
 	Progress func(context.Context) []*intentpb.SessionProgress
 	// Hearings asks all servers which clusters they hear, and returns the answers that arrive in time.
 	Hearings func(context.Context) Hearings
+	// Unserved describes the target cells of a switchover at which calls would fail now. A description must stay the same while its cause
+	// lasts. If it is nil, switchovers don't check their targets.
+	Unserved func(switchover string) []string
 	// Conflicts returns, by cluster, the ports of its services that other clusters declare differently. If it is nil,
 	// port conflicts are not reported.
 	Conflicts func() map[string][]string

@@ -18,6 +18,8 @@ type phaseKey struct {
 type memory struct {
 	// phases records when, and at which revision, the leader first saw each phase of the present switchovers.
 	phases map[phaseKey]sighting
+	// tolerated records, by uid, the unserved targets of a running switchover when the leader first saw it.
+	tolerated map[string][]string
 	// closed records when the leader first saw that a session was closed.
 	closed map[string]time.Time
 	// first records when the leader first saw each session. last records when a server last heard from the session;
@@ -45,7 +47,7 @@ type term struct {
 func newMemory() *memory {
 	return &memory{
 		phases: map[phaseKey]sighting{}, closed: map[string]time.Time{}, first: map[string]time.Time{},
-		last: map[string]time.Time{}, longest: map[string]term{},
+		last: map[string]time.Time{}, longest: map[string]term{}, tolerated: map[string][]string{},
 	}
 }
 
@@ -66,6 +68,7 @@ func (m *memory) see(s switchover.State, revision uint64, now time.Time) {
 	for key := range m.phases {
 		if !present[key.uid] {
 			delete(m.phases, key)
+			delete(m.tolerated, key.uid)
 		}
 	}
 	for id, session := range s.Sessions {

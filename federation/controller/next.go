@@ -46,6 +46,10 @@ type heard struct {
 	wall time.Time
 	// term is the leader's term.
 	term uint64
+	// level is the level of the estate.
+	level uint32
+	// unserved is Config.Unserved.
+	unserved func(switchover string) []string
 }
 
 // progress is the latest report about a session.
@@ -120,6 +124,7 @@ func (n *round) advance(o *switchover.Switchover) {
 	if n.expired(o) {
 		return
 	}
+	n.noteTargets(o)
 	seen := n.memory.phases[phaseKey{o.UID, o.Phase}]
 	switch o.Phase {
 	case switchover.PhaseApproved:
@@ -167,6 +172,9 @@ func (n *round) freeze(o *switchover.Switchover, seen sighting) {
 		}
 		why = "relays know the new cells" + except(behind)
 	}
+	if n.targetLost(o) {
+		return
+	}
 	n.propose(o, why, &intentpb.Command{Operation: &intentpb.Command_Freeze{
 		Freeze: &intentpb.Freeze{Switchover: o.Name, Uid: o.UID},
 	}})
@@ -185,6 +193,9 @@ func (n *round) commit(o *switchover.Switchover, seen sighting) {
 			return
 		}
 		why += ", and relays know the new cells" + except(behind)
+	}
+	if n.targetLost(o) {
+		return
 	}
 	n.propose(o, why, &intentpb.Command{Operation: &intentpb.Command_Commit{
 		Commit: &intentpb.Commit{Switchover: o.Name, Uid: o.UID},
@@ -273,12 +284,8 @@ func (n *round) converge(o *switchover.Switchover, seen sighting) {
 	if len(behind) > 0 && !n.at(seen.at.Add(convergeTimeout)) {
 		return
 	}
-	message := ""
-	if len(behind) > 0 {
-		message = "ended without " + strings.Join(behind, ", ")
-	}
 	n.propose(o, "the data planes use the new routes"+except(behind), &intentpb.Command{Operation: &intentpb.Command_Converged{
-		Converged: &intentpb.Converged{Switchover: o.Name, Uid: o.UID, Message: message},
+		Converged: &intentpb.Converged{Switchover: o.Name, Uid: o.UID, Message: n.reservations(o, behind)},
 	}})
 }
 

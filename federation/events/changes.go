@@ -79,7 +79,7 @@ var phaseMessages = map[v1alpha1.SwitchoverPhase]string{
 	v1alpha1.PhaseCaughtUp:   "the new primaries have all writes",
 	v1alpha1.PhaseCommitted:  "the new owners are committed, and the switchover can no longer be aborted",
 	v1alpha1.PhasePromoted:   "the new primaries are promoted, but not open yet",
-	v1alpha1.PhaseOpened:     "the shards accept writes again",
+	v1alpha1.PhaseOpened:     "writes go to the new owners, and their stores are ordered to open",
 	v1alpha1.PhaseDone:       "everything has moved, and the data planes use the new routes",
 	v1alpha1.PhaseAborted:    "the switchover was rolled back",
 	v1alpha1.PhaseSuperseded: "another switchover replaced this one",
@@ -91,7 +91,7 @@ func phaseEvent(phase v1alpha1.SwitchoverPhase, status *v1alpha1.SwitchoverStatu
 		message = status.Message
 	}
 	return &eventspb.Event{
-		Warning: phase == v1alpha1.PhaseAborted || phase == v1alpha1.PhaseSuperseded,
+		Warning: phase == v1alpha1.PhaseAborted || phase == v1alpha1.PhaseSuperseded || phase == v1alpha1.PhaseDone && message != "",
 		Reason:  string(phase), Message: cmp.Or(message, phaseMessages[phase], string(phase)),
 	}
 }

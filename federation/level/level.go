@@ -38,6 +38,7 @@
 //   - The condition Served of Clusters and ServicePolicies.
 //   - ServicePolicy.spec: gateway.allowEscapedSlashes, gateway.allowUnderscores, and the timeout 0s in routes.
 //   - Unitization.spec.key: the function CRC32, and form. Guards state the forms that they know.
+//   - A Switchover that ends while its cells have no ready instance is not Ready.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

@@ -21,6 +21,7 @@ func (s *Core) openControllers() {
 		Env: contract.Env{
 			View: func() contract.View { return s.machine.View() }, Feeds: s.feeds, Loads: s.loads,
 			Heard: s.hearsNow, Silent: s.silent, Connected: s.controller.Connected,
+			Obstacle: func(plan []v1alpha1.PlannedMove) string { return s.targets.Look().Obstacle(plan) },
 		},
 	}, controllers.All())
 }

@@ -26,6 +26,7 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/reconcile"
+	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/process"
@@ -74,6 +75,7 @@ type Core struct {
 	uptime     *uptime
 	surveys    surveys
 	findings   stores.Watcher
+	targets    *targets.Watcher
 	allowances allowances
 	joining    *joining
 	permits    *stream.Root
@@ -131,6 +133,7 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 	if s.loads, err = newLoads(s.membership); err != nil {
 		return nil, err
 	}
+	s.targets = s.newTargets()
 	s.serveGRPC()
 	if err = errors.Join(s.servePermits(env.Metrics), s.openController()); err != nil {
 		return nil, err

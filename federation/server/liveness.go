@@ -87,7 +87,9 @@ func (s *Core) hearing() *intentpb.HearingResponse {
 
 // Hearing implements the service Intent for the other servers.
 func (f forwarded) Hearing(context.Context, *intentpb.HearingRequest) (*intentpb.HearingResponse, error) {
-	return f.server.hearing(), nil
+	response := f.server.hearing()
+	response.ReconnectMs = f.server.targets.Last().Pauses()
+	return response, nil
 }
 
 // askHearings collects the reports of all servers, this one included. A server that doesn't answer is missing: it may

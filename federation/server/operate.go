@@ -137,6 +137,10 @@ func (s *operators) explain(w http.ResponseWriter, r *http.Request) {
 	e.Details = append(e.Details, relayDetails(state, o, heard)...)
 	e.Details = append(e.Details, s.storeDetails(declared, state, o)...)
 	s.explainKeepers(&e, declared, state, o)
+	s.explainOutcome(r.Context(), &e, view, o)
+	if s.ready() != nil {
+		e.Details = append(e.Details, "server "+s.config.Name+" knows no leader, so this answer may be outdated")
+	}
 	answer(w, e)
 }
 

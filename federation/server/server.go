@@ -125,6 +125,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.raftID.Run(ctx, s.log) })
 	group.Go(func() error { return s.admin.Run(ctx) })
 	group.Go(func() error { return s.cut.Run(ctx, s.log) })
+	group.Go(func() error { return s.targets.Run(ctx) })
 	group.Go(func() error { return s.Core.Run(ctx) })
 	group.Go(func() error { return s.loads.run(ctx) })
 	group.Go(func() error { return s.api.Run(ctx) })

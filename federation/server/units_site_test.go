@@ -32,6 +32,8 @@ type site struct {
 	ports  map[string]string
 	cut    *cut.Cut
 	dir    string // of the ledger
+	// registry is the file that the agent reads.
+	registry string
 
 	relay     *relay
 	network   *cut.Cut // of the relay; nil while it does not run
@@ -187,14 +189,14 @@ func (s *site) startGuard(unit string) {
 func (s *site) startAgent() {
 	s.t.Helper()
 	dir := s.t.TempDir()
-	registry := filepath.Join(dir, "registry.yaml")
-	check(s.t, os.WriteFile(registry, []byte("services: []\n"), 0o600))
+	s.registry = filepath.Join(dir, "registry.yaml")
+	check(s.t, os.WriteFile(s.registry, []byte("services: []\n"), 0o600))
 	id := identity.ID{TrustDomain: trustDomain, Role: identity.RoleAgent, Name: cluster(s.center)}
 	config := agents.Config{
 		Cluster: cluster(s.center), Place: s.place(), DataDir: dir,
 		Listen:       agents.Listen{Admin: s.ports["admin"], GRPC: s.ports["agent"]},
 		Certificates: issue(s.t, s.authority, id),
-		Sources:      []agents.Source{{Name: "static", Settings: &vm.Settings{Path: registry}}},
+		Sources:      []agents.Source{{Name: "static", Settings: &vm.Settings{Path: s.registry}}},
 	}
 	for _, c := range s.configs {
 		config.Servers = append(config.Servers, agents.Server{Name: c.Name, Place: c.Place, GRPC: c.Listen.GRPC})

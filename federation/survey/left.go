@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/tiers"
 )
 
 // Left describes what stays in centers that are drained, or that would be.
@@ -17,6 +19,9 @@ func (s *Survey) Left(centers []string) Left {
 	left := Left{Centers: centers}
 	for _, name := range s.catalog.Names() {
 		service, _ := s.catalog.Service(name)
+		if service.Units != nil {
+			left.Services = append(left.Services, s.strandedUnits(service, centers)...)
+		}
 		if service.Units != nil || !slices.ContainsFunc(centers, func(c string) bool { return runsIn(service, c) }) {
 			continue
 		}
@@ -37,6 +42,32 @@ func (s *Survey) Left(centers []string) Left {
 	}
 	left.Units = s.units(centers)
 	return left
+}
+
+// strandedUnits describes the units whose calls stay in the centers although they have active cells elsewhere, because those can't serve.
+func (s *Survey) strandedUnits(service *catalog.Service, centers []string) (all []string) {
+	for _, r := range service.Units.Ranges {
+		there, elsewhere, served := false, false, false
+		for _, name := range r.Cells {
+			switch cell := service.Units.Cell(name); {
+			case cell == nil:
+			case slices.Contains(centers, cell.Center):
+				there = true
+			case !s.drained(cell.Center):
+				elsewhere, served = true, served || tiers.From{}.Serves(InCell(service, cell))
+			}
+		}
+		line := fmt.Sprintf("service %s: the other active cells of unit %s have no ready instance", service.Name, r.Unit)
+		if there && elsewhere && !served && !slices.Contains(all, line) {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+// InCell returns the instances of a service in one of its cells, as a service without a policy.
+func InCell(s *catalog.Service, cell *catalog.Cell) *catalog.Service {
+	return &catalog.Service{Name: s.Name, Ports: s.Ports, Details: s.Details, Clusters: cell.Clusters}
 }
 
 func (s *Survey) drained(center string) bool {

@@ -180,3 +180,25 @@ func TestWhatIsLeftInADrainedCenter(t *testing.T) {
 		t.Errorf("in a center where nothing runs: %+v", left)
 	}
 }
+
+func TestCallsStayInADrainedCellIfTheOtherActiveCellsCannotServe(t *testing.T) {
+	for state, want := range map[modelpb.EndpointState]int{healthy: 0, sick: 1} {
+		e := newEstate(t)
+		e.exports("a", healthy, "orders")
+		e.exports("b", state, "orders")
+		s := e.survey("a")
+		owners, err := model.Encode(&modelpb.Ownership{Unitization: "users", Epoch: 1, Shards: 1, Ranges: []*modelpb.OwnedRange{
+			{Unit: "u", Cells: []string{"u.a", "u.b"}, State: modelpb.RangeState_RANGE_STATE_OPEN, Since: 1},
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		const users = `{"spec": {"shards": 1, "services": [{"name": "orders"}], "units": [{"name": "u", "cells": [{"center": "a"}, {"center": "b"}]}]}}`
+		s.catalog.Apply(feed.IntentID, feed.Batch{Records: []*feed.Record{
+			{Kind: v1alpha1.KindUnitization, Key: "users", Value: []byte(users)}, {Kind: model.KindOwnership, Key: "users", Value: owners},
+		}})
+		if got := s.Left([]string{"a"}).Services; len(got) != want {
+			t.Errorf("the other cell is %s: got %q, want %d services that stay", state, got, want)
+		}
+	}
+}

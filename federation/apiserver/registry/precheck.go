@@ -20,11 +20,15 @@ const (
 	maxNamedChecks = 10
 )
 
-// Precheck stops the approval of a switchover while a check of its stores is red. Findings are not replicated, so the state machine can't do
-// that. The zero value stops nothing.
+// Precheck stops the approval of a switchover while a check of its stores or target cells is red. Findings are not replicated, so the state
+// machine can't do that. The zero value stops nothing.
 type Precheck struct {
 	// Red describes the red checks that matter for a switchover, as this server knows them.
 	Red func(*v1alpha1.Switchover) []string
+	// RedTargets does the same for its target cells. It may be nil.
+	RedTargets func(*v1alpha1.Switchover) []string
+	// Warnings returns warnings about the target cells of a new switchover. It may be nil.
+	Warnings func(context.Context, *v1alpha1.Switchover) []string
 	// Ignored is called after a user has approved a switchover despite red checks. It must be set if Red is.
 	Ignored func(ctx context.Context, s *v1alpha1.Switchover, user string, red []string)
 }
@@ -39,9 +43,19 @@ func (r *mainREST) precheck(ctx context.Context, body, object runtime.Object) (i
 	if s.Status.Phase != v1alpha1.PhasePlanned || s.Spec.DryRun { // the state machine answers these
 		return nil, nil
 	}
-	red := r.refs.precheck.Red(s)
-	if more := len(red) - maxNamedChecks; more > 0 {
-		red = append(red[:maxNamedChecks], fmt.Sprintf("%d more checks are red", more))
+	var red []string
+	var errs field.ErrorList
+	add := func(plan string, lines []string) {
+		if more := len(lines) - maxNamedChecks; more > 0 {
+			lines = append(lines[:maxNamedChecks], fmt.Sprintf("%d more checks are red", more))
+		}
+		for _, line := range lines {
+			red, errs = append(red, line), append(errs, field.Forbidden(field.NewPath("status", plan), line))
+		}
+	}
+	add("storePlan", r.refs.precheck.Red(s))
+	if r.refs.precheck.RedTargets != nil {
+		add("plan", r.refs.precheck.RedTargets(s))
 	}
 	switch {
 	case len(red) == 0:
@@ -49,10 +63,6 @@ func (r *mainREST) precheck(ctx context.Context, body, object runtime.Object) (i
 	case approval.IgnorePrecheck:
 		audit.AddAuditAnnotation(ctx, ignoredChecksAnnotation, strings.Join(red, "; "))
 		return red, nil
-	}
-	var errs field.ErrorList
-	for _, line := range red {
-		errs = append(errs, field.Forbidden(field.NewPath("status", "storePlan"), line))
 	}
 	return nil, r.invalid(s.Name, append(errs, field.Invalid(field.NewPath("ignorePrecheck"), false,
 		"the precheck is red: correct what it found, or set ignorePrecheck (`pentad switchover approve --ignore-precheck`) to begin anyway")))
@@ -68,4 +78,12 @@ func (r *mainREST) reportIgnored(ctx context.Context, object runtime.Object, ign
 		user = who.GetName()
 	}
 	r.refs.precheck.Ignored(ctx, object.(*v1alpha1.Switchover), user, ignored)
+}
+
+// warnings returns the warnings for a new object.
+func (p Precheck) warnings(ctx context.Context, object runtime.Object) []string {
+	if s, ok := object.(*v1alpha1.Switchover); ok && p.Warnings != nil {
+		return p.Warnings(ctx, s)
+	}
+	return nil
 }

@@ -99,7 +99,7 @@ func shorten(errs field.ErrorList) field.ErrorList {
 
 // WarningsOnCreate implements rest.RESTCreateStrategy.
 func (s strategy) WarningsOnCreate(ctx context.Context, obj runtime.Object) []string {
-	return s.refs.warnings(ctx, obj.(v1alpha1.Object), nil)
+	return append(s.refs.warnings(ctx, obj.(v1alpha1.Object), nil), s.refs.precheck.warnings(ctx, obj)...)
 }
 
 // WarningsOnUpdate implements rest.RESTUpdateStrategy.

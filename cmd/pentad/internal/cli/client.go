@@ -72,10 +72,21 @@ func RefuseKubeconfig(cmd *cobra.Command, remedy string) error {
 	return nil
 }
 
+// Connect opens the client of cmd. Unless --context names a server, the client begins with one that answers and knows a leader.
+func Connect(cmd *cobra.Command) (*client.Client, error) {
+	flags := KubeconfigOf(cmd)
+	client.PrintWarnings(cmd.ErrOrStderr())
+	c, err := flags.Open()
+	if err == nil && flags.Context == "" && c.Servers() > 1 {
+		_, _ = c.ChooseServer(cmd.Context()) // some calls need no leader, and the others report their own error
+	}
+	return c, err
+}
+
 // Call returns a RunE that opens the client, passes it to run, and closes it.
 func Call(run func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		c, err := KubeconfigOf(cmd).Open()
+		c, err := Connect(cmd)
 		if err != nil {
 			return err
 		}

@@ -63,7 +63,7 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 	services := s.follower.Update(s.cfg.Silent())
 	for i, o := range live {
 		sample := shift.Sample{
-			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: others(view, o),
+			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: s.others(view, o),
 			Services: map[string]*shift.Service{}, WarmUp: map[string]time.Duration{}, Calls: map[string]map[string]shift.Calls{},
 		}
 		for _, name := range names[i] {
@@ -191,17 +191,19 @@ func (s *sampler) report(cluster string, o *v1alpha1.TrafficShift) *modelpb.Shif
 }
 
 // others returns what other shifts and switchovers mean for a shift.
-func others(view contract.View, o *v1alpha1.TrafficShift) shift.Others {
+func (s *sampler) others(view contract.View, o *v1alpha1.TrafficShift) shift.Others {
 	found := shift.Others{Ownership: view.Ownership(), Shift: Rival(view.Lookup(), o)}
-	for s := range view.Lookup().Switchovers() {
-		urgent := s.Status.Phase == v1alpha1.PhasePlanned && s.Spec.Mode == v1alpha1.SwitchoverDisaster && !s.Spec.DryRun &&
-			time.Now().Before(view.Deadline(s))
-		if s.Name != o.Status.Shards.Switchover && (urgent || s.Status.Phase.Running()) {
-			found.Switchover = s.Name
+	for other := range view.Lookup().Switchovers() {
+		urgent := other.Status.Phase == v1alpha1.PhasePlanned && other.Spec.Mode == v1alpha1.SwitchoverDisaster && !other.Spec.DryRun &&
+			time.Now().Before(view.Deadline(other))
+		if other.Name != o.Status.Shards.Switchover && (urgent || other.Status.Phase.Running()) {
+			found.Switchover = other.Name
 		}
 	}
-	if _, errs := Plan(view, nextMoves(o)); len(errs) > 0 {
+	if plan, errs := Plan(view, nextMoves(o)); len(errs) > 0 {
 		found.Unmovable = errs[0].ErrorBody()
+	} else if len(plan) > 0 && s.cfg.Obstacle != nil { // the shift approves its own switchovers, so the API's precheck doesn't see them
+		found.Unmovable = s.cfg.Obstacle(plan)
 	}
 	return found
 }

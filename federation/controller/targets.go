@@ -1,0 +1,88 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/unitization/switchover"
+)
+
+const (
+	// unservedLevel is the level of the estate from which a message may begin with v1alpha1.SwitchoverUnserved.
+	unservedLevel = 5
+	// maxNamed limits each list in a message, which must fit a command.
+	maxNamed = 4
+)
+
+func (n *round) unserved(o *switchover.Switchover) []string {
+	if n.heard.unserved == nil {
+		return nil
+	}
+	return n.heard.unserved(o.Name)
+}
+
+// noteTargets remembers which targets had no ready instance when this leader first saw a planned switchover run. The approver may have
+// accepted that, and the log doesn't say so.
+func (n *round) noteTargets(o *switchover.Switchover) {
+	if _, ok := n.memory.tolerated[o.UID]; !ok && o.Phase.Running() && o.Mode != switchover.Disaster {
+		n.memory.tolerated[o.UID] = n.unserved(o)
+	}
+}
+
+// targetLost aborts a planned switchover if a target has lost its last ready instance since the approval. It reports whether it did.
+func (n *round) targetLost(o *switchover.Switchover) bool {
+	if o.Mode == switchover.Disaster || o.NoReturn {
+		return false
+	}
+	for _, lack := range n.unserved(o) {
+		if !slices.Contains(n.memory.tolerated[o.UID], lack) {
+			n.propose(o, lack, &intentpb.Command{Operation: &intentpb.Command_Abort{Abort: &intentpb.Abort{
+				Switchover: o.Name, Uid: o.UID, Reason: lack + " any more: start its instances, and create another switchover",
+			}}})
+			return true
+		}
+	}
+	return false
+}
+
+// reservations returns the message of a switchover that ends. It is empty if there is evidence that everything has followed. A switchover
+// ends even if its cells can't serve, because its locks would stop the next one.
+func (n *round) reservations(o *switchover.Switchover, behind []string) string {
+	var parts []string
+	if lacks := n.unserved(o); len(lacks) > 0 {
+		parts = append(parts, few(lacks)+": start instances, or move the shards again")
+		if n.heard.level >= unservedLevel {
+			parts[0] = v1alpha1.SwitchoverUnserved + parts[0]
+		}
+	}
+	if missing := slices.Concat(behind, n.unreachableRelays(o)); len(missing) > 0 {
+		parts = append(parts, "ended without "+few(slices.Compact(slices.Sorted(slices.Values(missing)))))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// unreachableRelays returns the relays that may still serve the old routes. It omits those that have restarted with a new session, and those
+// in the centers that a Disaster leaves.
+func (n *round) unreachableRelays(o *switchover.Switchover) (names []string) {
+	alive := map[string]bool{}
+	for id, session := range n.state.Sessions {
+		if session.Holder != switchover.Relay || len(o.Plan.Moves) == 0 || o.Mode == switchover.Disaster && leaves(o, session.Center) {
+			continue
+		}
+		if n.unheardFor(id) < reachable {
+			alive[session.Name] = true
+		}
+		names = append(names, session.Name)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return alive[name] })
+}
+
+func few(all []string) string {
+	if more := len(all) - maxNamed; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), more)
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,36 @@
+package controller
+
+import (
+	"strings"
+	"testing"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/unitization/switchover"
+)
+
+func emptyTarget(string) []string { return []string{"cell x.b is empty"} }
+
+func TestOnlyAPlannedSwitchoverIsAbortedWhenItLosesItsTarget(t *testing.T) {
+	for want, f := range map[string]*fixture{"Abort": newFixture(switchover.PhaseCatchingUp), "Commit": newFixture(switchover.PhaseCatchingUp).disaster()} {
+		f.expect(t, 7, "")
+		f.heard.unserved, f.state.Switchovers["s"].Phase = emptyTarget, switchover.PhaseCaughtUp
+		f.expect(t, 7, want)
+	}
+}
+
+func TestTheEndOfASwitchoverNamesWhatHasNotFollowed(t *testing.T) {
+	for _, level := range []uint32{4, 5} {
+		f := newFixture(switchover.PhaseOpened)
+		f.heard.unserved, f.heard.level = emptyTarget, level
+		f.expect(t, 7, "")
+		f.pass(reachable)
+		delete(f.heard.sessions, "r2")
+		f.state.Switchovers["s"].Reports = map[string]map[string]switchover.Report{"db": {"b": {Step: 4}}}
+		f.expect(t, 7, "Converged")
+		proposals, _ := next(f.state, f.memory, f.heard, f.now)
+		got, marked := strings.CutPrefix(proposals[0].command.GetConverged().GetMessage(), v1alpha1.SwitchoverUnserved)
+		if marked != (level == 5) || !strings.HasPrefix(got, "cell x.b is empty") || !strings.HasSuffix(got, "ended without vm-b/one") {
+			t.Errorf("level %d: got %q, marked: %t, want the empty cell and the silent relay", level, got, marked)
+		}
+	}
+}
