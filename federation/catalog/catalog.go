@@ -22,6 +22,8 @@ type Catalog struct {
 	// own is the holder's own cluster; empty: it has none.
 	own     string
 	routing routing
+	// rangesChanged is true if the overlaps of pod ranges must be found again.
+	rangesChanged bool
 
 	// broken breaks rules on purpose. Only tests set it.
 	broken breakage
@@ -46,6 +48,8 @@ type source struct {
 	routes   map[string]decoded[*modelpb.Route]
 	// lost is true while the feed says that its registry doesn't answer.
 	lost bool
+	// podRanges are those that the feed reports.
+	podRanges ranges
 }
 
 // contribution is the part of one feed that is about one service. The slices count only together with the Service
@@ -77,6 +81,9 @@ type cluster struct {
 	// silent is true if this holder doesn't hear the cluster. kept is true for the holder's own cluster.
 	silent, kept bool
 	sources      map[feed.ID]*source
+	overlaps     []overlap
+	// ambiguous are the ranges in which the holder uses none of the cluster's endpoints.
+	ambiguous ranges
 }
 
 // changes holds the services that a batch affects. The value is true if more than their endpoints may change.
@@ -158,6 +165,10 @@ func (c *Catalog) Names() []string {
 
 // remerge merges the affected services again, and returns those that changed.
 func (c *Catalog) remerge(touched changes) []string {
+	if c.rangesChanged {
+		c.rangesChanged = false
+		c.findOverlaps(touched)
+	}
 	var changed []string
 	for _, name := range slices.Sorted(maps.Keys(touched)) {
 		e, ok := c.services[name]

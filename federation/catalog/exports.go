@@ -20,6 +20,8 @@ type Export struct {
 	Ports []*modelpb.Port
 	// Slices are its endpoints, also those that are withdrawn, with the names that the source gives to its ports.
 	Slices []*Slice
+
+	ambiguous ranges
 }
 
 // Exports are all exports of a service, by cluster and source. A Service has only those that count, and no endpoints that are
@@ -36,6 +38,7 @@ func (c *Catalog) Exports(service string) []Export {
 		}
 		one := Export{
 			Cluster: con.source.cluster.name, Source: con.source.name, Silent: con.source.cluster.silent, Ports: con.service.message.GetPorts(),
+			ambiguous: con.source.cluster.ambiguous,
 		}
 		created := con.service.message.GetCreatedUnixMs()
 		if cluster := c.intent.clusters[one.Cluster].message; cluster != nil {

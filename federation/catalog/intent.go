@@ -201,6 +201,7 @@ func (c *Catalog) declareCluster(name string, value []byte, touched changes) err
 		cl.touch(touched)
 	}
 	c.touchNetwork(network, touched)
+	c.rangesChanged = true
 	return nil
 }
 

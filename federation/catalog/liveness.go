@@ -20,7 +20,7 @@ func (c *Catalog) SetSilent(name string, silent bool) []string {
 // are left out from then on. It returns the names of the services whose merged form changed, sorted.
 func (c *Catalog) Keep(name string) []string {
 	cl, touched, network := c.clusterOf(name), changes{}, c.network()
-	cl.kept, c.own, c.routing.stale = true, name, true
+	cl.kept, c.own, c.routing.stale, c.rangesChanged = true, name, true, true
 	cl.touch(touched)
 	c.touchNetwork(network, touched)
 	return c.remerge(touched)
@@ -83,6 +83,7 @@ func (in *intent) expired(cluster string) bool {
 // nothing has changed.
 func (c *Catalog) declareLiveness(name string, value []byte, touched changes) error {
 	changed, err := declare(c.intent.livenesses, name, value, model.DecodeLiveness)
+	c.rangesChanged = c.rangesChanged || changed
 	if cl := c.clusters[name]; changed && cl != nil && !c.broken.has(breakLiveness) {
 		cl.touch(touched)
 	}

@@ -24,18 +24,26 @@ func (s *Slice) marked(m marks) *Slice {
 	return &with
 }
 
-// putReport reads the record by which a source's own feed says that its registry doesn't answer. A nil value removes the record.
-func (src *source) putReport(key string, value []byte, touched changes) error {
+// putReport reads the record by which a source's own feed says that its registry doesn't answer, or which ranges its pods have. A nil
+// value removes the record.
+func (c *Catalog) putReport(src *source, key string, value []byte, touched changes) error {
 	if key != src.name {
 		return nil
 	}
 	lost := false
+	var pods []netip.Prefix
 	if value != nil {
 		report, err := model.DecodeSourceReport(key, value)
 		if err != nil {
 			return err
 		}
 		lost = report.GetState() == modelpb.SourceState_SOURCE_STATE_LOST
+		for _, text := range report.GetPodRanges() {
+			pods = append(pods, netip.MustParsePrefix(text)) // DecodeSourceReport has checked it
+		}
+	}
+	if now := newRanges(pods); !slices.Equal(now, src.podRanges) {
+		src.podRanges, c.rangesChanged = now, true
 	}
 	if src.lost != lost {
 		src.lost = lost

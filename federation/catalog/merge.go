@@ -168,7 +168,7 @@ func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port, cutover
 		m := marks{side: c.intent.side(ex.source, cutovers), lost: ex.source.lost && !c.broken.has(breakLost)}
 		marked = marked || m != marks{}
 		for i := range ex.slices {
-			slice := ex.slices[i].within(ex.bounds)
+			slice := ex.slices[i].within(ex.bounds).outside(ex.source.cluster.ambiguous)
 			if c.broken.has(breakRange) {
 				slice = ex.slices[i].message
 			}

@@ -79,7 +79,7 @@ func (c *Catalog) put(src *source, kind, key string, value []byte, touched chang
 	case model.KindRoute:
 		return c.putRoute(src, key, value)
 	case model.KindSourceReport:
-		return src.putReport(key, value, touched)
+		return c.putReport(src, key, value, touched)
 	}
 	service, slice := key, ""
 	if kind == model.KindEndpointSlice {

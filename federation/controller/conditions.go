@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/conditions"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/registries"
 )
 
@@ -44,6 +45,10 @@ func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable ma
 				v1alpha1.ReasonNotAllowed, v1alpha1.ReasonAllAllowed, "spec.allow has everything that it publishes"),
 			troubled(c, c.Status.Conditions, apart(lookup, c), v1alpha1.ConditionReachedByAll,
 				v1alpha1.ReasonOtherNetworks, v1alpha1.ReasonReached, "all clusters are in its network, or it has gateways"))
+		if f.overlaps != nil {
+			all = append(all, troubled(c, c.Status.Conditions, f.overlaps[c.Name], v1alpha1.ConditionAddressesUnique,
+				v1alpha1.ReasonPodRangesOverlap, v1alpha1.ReasonNoOverlap, "no other cluster in its network reports its pod ranges"))
+		}
 		if connected { // a disconnected agent's reports may be outdated
 			all = append(all, troubled(c, c.Status.Conditions, f.sources[c.Name], v1alpha1.ConditionSourcesRead,
 				v1alpha1.ReasonSourceFailed, v1alpha1.ReasonAllRead, "the agent reads all of its sources"))
@@ -142,6 +147,8 @@ type failures struct {
 	ports map[string][]string
 	// refused holds what clusters publish and may not, by cluster.
 	refused map[string][]string
+	// overlaps holds the pod ranges that clusters share, by cluster. It is nil if the estate's level is too low for the condition.
+	overlaps map[string][]string
 }
 
 type memberFailure struct{ cluster, member, err string }
@@ -153,6 +160,9 @@ func (l *leadership) failures() failures {
 	f := failures{sources: map[string][]string{}, members: map[string][]memberFailure{}}
 	if l.cfg.Conflicts != nil {
 		f.ports = l.cfg.Conflicts()
+	}
+	if l.cfg.Overlaps != nil && l.cfg.Machine.View().Level() >= model.PodRangesLevel {
+		f.overlaps = l.cfg.Overlaps()
 	}
 	if l.cfg.Refused != nil {
 		f.refused = l.cfg.Refused()

@@ -52,6 +52,8 @@ type Config struct {
 	// Conflicts returns, by cluster, the ports of its services that other clusters declare differently. If it is nil,
 	// port conflicts are not reported.
 	Conflicts func() map[string][]string
+	// Overlaps returns, by cluster, the pod ranges that others in its network use too. If it is nil, they are not reported.
+	Overlaps func() map[string][]string
 	// Refused returns, by cluster, what it publishes although spec.allow lacks it. If it is nil, that is not reported.
 	Refused func() map[string][]string
 	// Unreachable returns, by name, the policies that lead callers to no healthy endpoint. If it is nil, no policy is

@@ -18,7 +18,7 @@ func (s *Core) openController() (err error) {
 		Machine: s.machine, Propose: s.proposeHere, Progress: s.allProgress, Hearings: s.allHearings, Feeds: s.feeds, Log: s.log,
 		Unserved:  s.unserved,
 		Conflicts: s.ports.byCluster, Unreachable: s.unreachablePolicies, Refused: s.refusedMessages, DataPlanes: s.config.DataPlanes,
-		Stores: s.evidence, Serving: s.serving,
+		Stores: s.evidence, Serving: s.serving, Overlaps: s.ports.overlaps,
 	})
 	return err
 }

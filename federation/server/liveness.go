@@ -157,7 +157,7 @@ func (s *Core) clusterStatus() []ClusterStatus {
 	for _, h := range s.hearing().GetClusters() {
 		heard[h.GetCluster()] = h
 	}
-	view, conflicts, refused := s.machine.View(), s.ports.byCluster(), s.refused()
+	view, conflicts, overlaps, refused := s.machine.View(), s.ports.byCluster(), s.ports.overlaps(), s.refused()
 	var all []ClusterStatus
 	for c := range view.Lookup().Clusters() {
 		h := heard[c.Name]
@@ -168,7 +168,7 @@ func (s *Core) clusterStatus() []ClusterStatus {
 		all = append(all, ClusterStatus{
 			NotJoined: notJoined,
 			Name:      c.Name, Heard: h.GetHeard(), Age: time.Duration(h.GetAgeMs()) * time.Millisecond, Expired: view.Expired(c.Name),
-			Failures: append(s.failures(c.Name), conflicts[c.Name]...), Refused: refused[c.Name],
+			Failures: slices.Concat(s.failures(c.Name), overlaps[c.Name], conflicts[c.Name]), Refused: refused[c.Name],
 		})
 	}
 	return all

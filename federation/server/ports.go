@@ -22,7 +22,8 @@ const (
 	mostConflicts = 10
 )
 
-// portConflicts finds services whose ports are declared differently by several clusters. It reads exports, not endpoints.
+// portConflicts finds services whose ports are declared differently by several clusters, and pod ranges that overlap. It reads
+// exports, not endpoints.
 type portConflicts struct {
 	feeds *feed.Set
 
@@ -82,7 +83,7 @@ func (p *portConflicts) read(ids []feed.ID) {
 		}
 		for batch, ok := cursor.Next(); ok; batch, ok = cursor.Next() {
 			batch.Records = slices.DeleteFunc(slices.Clone(batch.Records), func(r *feed.Record) bool {
-				return r.Kind != model.KindService && r.Kind != model.KindCluster && r.Kind != "Center"
+				return !slices.Contains([]string{model.KindService, model.KindSourceReport, model.KindCluster, model.KindLiveness, "Center"}, r.Kind)
 			})
 			for _, name := range p.catalog.Apply(id, batch) {
 				if s, ok := p.catalog.Service(name); ok && len(s.Conflicts) > 0 {
@@ -93,6 +94,13 @@ func (p *portConflicts) read(ids []feed.ID) {
 			}
 		}
 	}
+}
+
+// overlaps lists, for each cluster, the pod ranges that others in its network use too.
+func (p *portConflicts) overlaps() map[string][]string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.catalog.Overlaps()
 }
 
 // byCluster lists, for each cluster, the ports that other clusters declare differently.

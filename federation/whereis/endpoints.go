@@ -30,6 +30,8 @@ type endpoint struct {
 	ports []uint16
 	// refused says why the cluster may not publish it. Empty: it may.
 	refused string
+	// ambiguous is true if a pod of another cluster may have its address.
+	ambiguous bool
 	// inside is the Registry whose cutover moves calls away from it.
 	inside string
 	state  string
@@ -51,7 +53,7 @@ func (s *service) endpointsOf(m *member, export catalog.Export) (all []*endpoint
 			none = none && served[name] == ""
 		}
 		for e, ports := range slice.Whole() {
-			one := &endpoint{of: m, Endpoint: e, unit: slice.Unit(), names: names, ports: ports}
+			one := &endpoint{of: m, Endpoint: e, unit: slice.Unit(), names: names, ports: ports, ambiguous: export.Ambiguous(e.Address)}
 			if export.Bounds != nil {
 				one.refused = export.Bounds.Unused(s.name, e.Address)
 			}
@@ -71,6 +73,8 @@ func (e *endpoint) judge(withoutPort bool) {
 		e.state, e.why, e.own = answers.Unused, e.of.brief, false
 	case e.refused != "":
 		e.state, e.why = answers.Unused, e.refused
+	case e.ambiguous:
+		e.state, e.why = answers.Unused, "a pod of another cluster may have its address, so only callers in its own cluster use it"
 	case withoutPort:
 		e.state, e.why = answers.Unused, "other clusters declare its ports differently, so it serves none"
 	case e.State == modelpb.EndpointState_ENDPOINT_STATE_DRAINING:

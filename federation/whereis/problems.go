@@ -66,6 +66,10 @@ func (s *service) problems() (all []answers.Problem) {
 	add(answers.ClusterUndeclared, s.clustersThat("not declared: the endpoints there are not used (see `pentad status`)",
 		func(m *member) bool { return m.undeclared }))
 	add(answers.NotAllowed, s.notAllowed())
+	add(answers.AmbiguousAddress, s.clustersThat("in the pod ranges of another cluster: callers elsewhere don't use the endpoints in them (see `pentad status`)",
+		func(m *member) bool {
+			return slices.ContainsFunc(s.endpoints, func(e *endpoint) bool { return e.ambiguous && e.of == m })
+		}))
 	for _, m := range s.members {
 		for _, source := range m.sources {
 			if failure := s.Clusters[m.Cluster].Failures[source]; failure != "" {
