@@ -23,11 +23,13 @@ type sink struct {
 	delivered func() func() bool
 	// answered says that this Run has delivered the whole set.
 	answered bool
+	// ranges says that this Run has delivered pod ranges, which it may delete again.
+	ranges bool
 }
 
 // Replace implements source.Sink.
 func (s *sink) Replace(whole []feed.Change) error {
-	count, err := tally(whole, false)
+	count, err := s.tally(whole, false)
 	if err != nil {
 		return err
 	}
@@ -44,7 +46,7 @@ func (s *sink) Apply(changes []feed.Change) error {
 	if !s.answered {
 		return fmt.Errorf("feed %s: %w", s.writer.log.ID(), ErrNotAnswered)
 	}
-	count, err := tally(changes, true)
+	count, err := s.tally(changes, true)
 	if err != nil {
 		return err
 	}
@@ -65,11 +67,14 @@ func (s *sink) Delivered() func() bool { return s.delivered() }
 func (s *sink) Last(ctx context.Context) ([]*feed.Record, error) { return s.last(ctx) }
 
 // tally validates the changes, and returns the number of endpoints in each record: aService for a service, gone for a deletion.
-func tally(changes []feed.Change, deletions bool) (map[string]int, error) {
+func (s *sink) tally(changes []feed.Change, deletions bool) (map[string]int, error) {
 	count := make(map[string]int, len(changes))
 	for _, c := range changes {
 		key := c.Kind + " " + c.Key
 		switch {
+		case c.Kind == model.KindSourceReport && c.Value == nil && deletions && s.ranges:
+		case c.Kind == model.KindSourceReport && hasPodRanges(c):
+			s.ranges = true
 		case c.Kind != model.KindService && c.Kind != model.KindEndpointSlice && c.Kind != model.KindRoute:
 			return nil, fmt.Errorf("%s %q: %w in a source's feed", c.Kind, c.Key, model.ErrUnknownKind)
 		case c.Value == nil && deletions:
@@ -92,6 +97,12 @@ func tally(changes []feed.Change, deletions bool) (map[string]int, error) {
 		}
 	}
 	return count, nil
+}
+
+// hasPodRanges reports whether a SourceReport is valid and has pod ranges. All other reports are the agent's to write.
+func hasPodRanges(c feed.Change) bool {
+	report, err := model.DecodeSourceReport(c.Key, c.Value)
+	return err == nil && len(report.GetPodRanges()) > 0
 }
 
 // Results of tally for records that aren't slices.

@@ -38,6 +38,8 @@ type site struct {
 	own, others *feed.Set
 	// last is what the feed had before the Run.
 	last []*feed.Record
+	// leaves is closed to delete the Cluster.
+	leaves chan struct{}
 
 	mu      sync.Mutex
 	records map[string]bool
@@ -75,13 +77,21 @@ func (s *site) Run(ctx context.Context, out source.Sink) error {
 	return nil
 }
 
-func (s *site) Read(_ context.Context, take func(feed.Batch)) { take(declared()) }
-func (s *site) Feeds() *feed.Set                              { return s.others }
-func (s *site) Complete() bool                                { return true }
-func (s *site) Last(context.Context) ([]*feed.Record, error)  { return s.last, nil }
-func (s *site) Delivered() func() bool                        { return nil }
-func (s *site) Problem(error)                                 {}
-func (s *site) Replace(whole []feed.Change) error             { return s.Apply(whole) }
+func (s *site) Read(ctx context.Context, take func(feed.Batch)) {
+	take(declared())
+	select {
+	case <-s.leaves:
+		take(feed.Batch{Records: []*feed.Record{{Kind: model.KindCluster, Key: "a"}}})
+	case <-ctx.Done():
+	}
+}
+
+func (s *site) Feeds() *feed.Set                             { return s.others }
+func (s *site) Complete() bool                               { return true }
+func (s *site) Last(context.Context) ([]*feed.Record, error) { return s.last, nil }
+func (s *site) Delivered() func() bool                       { return nil }
+func (s *site) Problem(error)                                {}
+func (s *site) Replace(whole []feed.Change) error            { return s.Apply(whole) }
 
 func (s *site) Apply(changes []feed.Change) error {
 	s.mu.Lock()
@@ -174,4 +184,23 @@ func TestTheStatusFollowsTheExportsOfOtherClusters(t *testing.T) {
 	_, err = s.others.Log("b/kubernetes").Begin(1, []feed.Change{exported(t, "next.shop")})
 	check(t, err)
 	s.until("ResolvedRefs True", status)
+}
+
+func TestOnlyTheAgentsEntriesGoWhenTheClusterLeaves(t *testing.T) {
+	s := newSite(t)
+	s.leaves = make(chan struct{})
+	s.start()
+	s.watched()
+	routes, route := s.api.Resource(httpRoute.resource).Namespace("shop"), object(t, httpRoute, "a", orders, "{}")
+	route.Object["status"] = map[string]any{"parents": []any{map[string]any{"controllerName": "other"}}}
+	_, err := routes.Create(t.Context(), route, metav1.CreateOptions{})
+	check(t, err)
+	status := func() string {
+		u, err := routes.Get(t.Context(), "a", metav1.GetOptions{})
+		check(t, err)
+		return fmt.Sprint(u.Object["status"])
+	}
+	s.until(ControllerName, status)
+	close(s.leaves)
+	s.until("parents:[map[controllerName:other]]", status)
 }

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,6 +24,8 @@ const (
 	checkEvery = 250 * time.Millisecond
 	// patchAgain is the pause after a patch has failed, and patchWithin the time that one may take.
 	patchAgain, patchWithin = 5 * time.Second, 10 * time.Second
+	// patchesAtOnce lets a cluster that leaves update hundreds of routes in the seconds that it has.
+	patchesAtOnce = 8
 )
 
 // statusWriter keeps the status of routes up to date. It has a catalog without endpoints, so it decides by the same code as the relays.
@@ -33,6 +37,8 @@ type statusWriter struct {
 
 	services *catalog.Catalog
 	cursors  map[feed.ID]*feed.Cursor
+	// left is true while the intent lacks the agent's Cluster. The agent then removes its entries.
+	left bool
 }
 
 // run writes until ctx ends. changed gets a value after each change of a route. In a cluster without routes for services, it only waits.
@@ -67,6 +73,7 @@ func (w *statusWriter) run(ctx context.Context, changed <-chan struct{}) {
 	// A status that is written before the whole estate is known would report services as missing.
 	declared, complete, due := false, false, true
 	var pauseUntil time.Time
+	clusters := model.NewDeclared(nil)
 	for {
 		select {
 		case <-ctx.Done():
@@ -74,10 +81,15 @@ func (w *statusWriter) run(ctx context.Context, changed <-chan struct{}) {
 		case <-changed:
 			due = true
 		case b := <-intent:
-			declared, due = true, len(w.services.Apply(feed.IntentID, b)) > 0 || due
+			clusters.Apply(b)
+			left := !clusters.Knows(w.cfg.Cluster)
+			declared, due, w.left = true, len(w.services.Apply(feed.IntentID, b)) > 0 || due || left != w.left, left
+			if left {
+				pauseUntil = time.Time{} // the agent is about to be deleted
+			}
 		case now := <-tick.C:
 			complete = complete || declared && w.published() && w.cfg.Others.Complete()
-			if due = w.readServices() || due; due && complete && now.After(pauseUntil) && w.cfg.Active() {
+			if due = w.readServices() || due; due && (complete || w.left) && now.After(pauseUntil) && w.cfg.Active() {
 				if due = !w.write(ctx); due {
 					pauseUntil = time.Now().Add(patchAgain)
 				}
@@ -122,13 +134,19 @@ func (w *statusWriter) write(ctx context.Context) (done bool) {
 		}
 	}
 	w.services.Apply(model.FeedID(w.cfg.Cluster, version.Group), whole)
-	done = true
+	var failed atomic.Bool
+	var patches errgroup.Group
+	patches.SetLimit(patchesAtOnce)
 	for _, r := range routes {
+		if w.left {
+			r = &route{ObjectMeta: r.ObjectMeta, kind: r.kind, written: r.written} // without parents, it gets no entries
+		}
 		if parents, differs := r.status(w.services); differs && ctx.Err() == nil {
-			done = w.patch(ctx, r, parents) && done
+			patches.Go(func() error { failed.CompareAndSwap(false, !w.patch(ctx, r, parents)); return nil })
 		}
 	}
-	return done
+	_ = patches.Wait() // they return no errors
+	return !failed.Load()
 }
 
 // patch writes status.parents, unless the route has changed: the entries of other controllers must not be lost. It returns false if it
@@ -146,7 +164,7 @@ func (w *statusWriter) patch(ctx context.Context, r *route, parents []any) (done
 	switch {
 	case apierrors.IsConflict(err) || apierrors.IsNotFound(err) || ctx.Err() != nil:
 		return true // the informer reports the change
-	case err == nil || apierrors.IsForbidden(err):
+	case err == nil || kubernetes.LacksRight(err):
 		w.cfg.Connection.Note("patch", version.WithResource(r.kind.resource.Resource+"/status").GroupResource(), err)
 	default:
 		w.cfg.Log.Warn("can't write the status of a route", "route", r.key(), "error", err)

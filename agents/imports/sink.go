@@ -40,7 +40,7 @@ type Offer struct {
 // Plan has the requests that are possible now. If they change objects, the Writer asks for the next Plan.
 type Plan struct {
 	Steps []Step
-	// Paced is true if the steps patch endpoints, which happens at most once a second for an import.
+	// Paced is true if the steps patch endpoints or report a refusal, which happens at most once a second for an import.
 	Paced bool
 	// Kept is true if something stays only because its cluster is silent. The Writer then asks again later.
 	Kept bool

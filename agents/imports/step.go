@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -48,7 +49,15 @@ func Adopt(o, want metav1.Object) {
 	maps.Copy(annotations, want.GetAnnotations())
 	o.SetLabels(labels)
 	o.SetAnnotations(annotations)
-	o.SetOwnerReferences(want.GetOwnerReferences())
+	owners := slices.Clone(o.GetOwnerReferences())
+	for _, owner := range want.GetOwnerReferences() {
+		if at := slices.IndexFunc(owners, func(r metav1.OwnerReference) bool { return r.Kind == owner.Kind && r.Name == owner.Name }); at >= 0 {
+			owners[at] = owner
+		} else {
+			owners = append(owners, owner)
+		}
+	}
+	o.SetOwnerReferences(owners)
 }
 
 // Change adds a step if an object differs.

@@ -28,8 +28,8 @@ const (
 	workers = 4
 	// writesPerSecond and writesAtOnce are the budget of requests.
 	writesPerSecond, writesAtOnce = 50, 100
-	// callWithin bounds one request.
-	callWithin = 10 * time.Second
+	// callWithin bounds one request. By default, the API server waits 10 s for a webhook before it names it in an error.
+	callWithin = 15 * time.Second
 	// endpointsEvery is how often the endpoints of one import are changed at most.
 	endpointsEvery = time.Second
 	// pause is how long a worker waits when the API server doesn't answer, or another replica may be active.
@@ -66,6 +66,8 @@ type Writer struct {
 	problems map[cache.ObjectName]error
 	// written is when the endpoints of an import were last changed.
 	written map[cache.ObjectName]time.Time
+	// lacking has the imports that wait for each missing right.
+	lacking map[right]map[cache.ObjectName]bool
 }
 
 // NewWriter returns a Writer that writes while active returns true. Call Run once.
@@ -73,7 +75,7 @@ func NewWriter(c *kubernetes.Connection, sink Sink, offers Offers, active func()
 	w := &Writer{
 		connection: c, sink: sink, offers: offers, active: active, log: log,
 		order: &order{changed: map[cache.ObjectName]bool{}}, budget: rate.NewLimiter(writesPerSecond, writesAtOnce),
-		problems: map[cache.ObjectName]error{}, written: map[cache.ObjectName]time.Time{},
+		problems: map[cache.ObjectName]error{}, written: map[cache.ObjectName]time.Time{}, lacking: map[right]map[cache.ObjectName]bool{},
 	}
 	w.queue = workqueue.NewTypedRateLimitingQueueWithConfig(
 		workqueue.NewTypedItemExponentialFailureRateLimiter[cache.ObjectName](pause, slowest),
@@ -159,13 +161,7 @@ func (w *Writer) update(ctx context.Context, at cache.ObjectName) {
 		w.queue.AddAfter(at, rest)
 		return
 	}
-	for _, s := range plan.Steps {
-		failed := w.do(ctx, s)
-		if err = errors.Join(err, failed); failed != nil && !apierrors.IsInvalid(failed) {
-			break // an object that the API server doesn't take doesn't keep it from taking the others
-		}
-	}
-	w.finish(ctx, at, err, plan.Kept)
+	w.finish(ctx, at, errors.Join(err, w.send(ctx, at, plan.Steps)), plan.Kept)
 }
 
 // rests returns how long the endpoints of an import must stay as they are, if a plan changes them.
@@ -197,7 +193,7 @@ func (w *Writer) finish(ctx context.Context, at cache.ObjectName, err error, kep
 		w.queue.Forget(at) // the informers say when there is a new one
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
 		w.queue.AddRateLimited(at) // the informers are behind
-	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+	case Refused(err) && !apierrors.IsInternalError(err):
 		w.note(at, err)
 		w.queue.AddRateLimited(at)
 	default: // the API server doesn't answer, or not as it should
@@ -219,6 +215,9 @@ func (w *Writer) note(at cache.ObjectName, problem error) {
 	before := w.problems[at]
 	if problem == nil {
 		delete(w.problems, at)
+		for r := range w.lacking {
+			w.release(r, at)
+		}
 		return
 	}
 	if before == nil || before.Error() != problem.Error() {
@@ -249,22 +248,4 @@ func Get[T any](from cache.Indexer, key string) *T {
 	found, _, _ := from.GetByKey(key)
 	object, _ := found.(*T)
 	return object
-}
-
-// do sends a request.
-func (w *Writer) do(ctx context.Context, s Step) error {
-	if err := w.budget.Wait(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
-	defer cancel()
-	resource, err := w.sink.Send(ctx, s)
-	verb := string(s.Verb)
-	if s.Verb == PatchStatus {
-		verb, resource.Resource = string(Patch), resource.Resource+"/status"
-	}
-	if err == nil || apierrors.IsForbidden(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-		w.connection.Note(verb, resource, err) // the informers say when the API server is away
-	}
-	return err
 }

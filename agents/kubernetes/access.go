@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -97,6 +98,26 @@ func (a *access) succeeded(c call) (any bool) {
 
 // remedy is for what an older manifest lacks.
 const remedy = "apply the manifest that `pentad cluster upgrade` prints"
+
+// LacksRight reports whether the API server has refused a write because the agent's manifest doesn't allow it. Quotas and admission
+// webhooks answer Forbidden too, about one object. Only the message tells them apart.
+func LacksRight(err error) bool {
+	return apierrors.IsForbidden(err) && (unauthorized.MatchString(err.Error()) || strings.Contains(err.Error(), remedy))
+}
+
+// unauthorized matches forbiddenMessage of k8s.io/apiserver/pkg/endpoints/handlers/responsewriters.
+var unauthorized = regexp.MustCompile(`is forbidden: User "[^"]*" cannot \w+ resource "`)
+
+// noteOwn takes the result of a write of the agent's Lease or Secret. consequence says what happens while the API server refuses it.
+func (a *access) noteOwn(resource schema.GroupResource, consequence string, err error) {
+	switch {
+	case a == nil, apierrors.IsConflict(err):
+	case err == nil:
+		a.note("update", resource, nil)
+	case errors.As(err, new(*apierrors.StatusError)): // the informers say when the API server is away
+		a.note("update", resource, MissingError(consequence+": "+err.Error()))
+	}
+}
 
 // missingRights are calls that the API server forbids, such as "list nodes".
 type missingRights []string

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -115,7 +116,7 @@ func (c *changes) follow(from *Connection) (synced []cache.DoneChecker, stop fun
 		handle(from.Namespaces, func(n *corev1.Namespace) { c.namespace(n.Name) },
 			func(a, b *corev1.Namespace) bool { return maps.Equal(a.Labels, b.Labels) }, &synced, &ends),
 		handle(from.Pods, c.pod, samePod, &synced, &ends),
-		handle(from.Nodes, func(*corev1.Node) { c.node() }, sameReadiness, &synced, &ends),
+		handle(from.Nodes, func(*corev1.Node) { c.node() }, sameNode, &synced, &ends),
 	}
 	if err := errors.Join(errs...); err != nil {
 		stop()
@@ -149,7 +150,7 @@ func handle[T cache.Object](from Informer[T], changed func(T), same func(a, b T)
 	return nil
 }
 
-func sameReadiness(a, b *corev1.Node) bool {
-	before, after := readiness(a), readiness(b)
-	return len(before) == len(after) && (len(after) == 0 || before[0].Status == after[0].Status)
+func sameNode(a, b *corev1.Node) bool {
+	return slices.Equal(a.Spec.PodCIDRs, b.Spec.PodCIDRs) &&
+		slices.EqualFunc(readiness(a), readiness(b), func(a, b corev1.NodeCondition) bool { return a.Status == b.Status })
 }

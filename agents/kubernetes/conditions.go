@@ -3,11 +3,13 @@ package kubernetes
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -41,6 +43,8 @@ type verdict struct {
 	delivered func() bool
 	// since is when the source handed it over.
 	since time.Time
+	// uncompared is true until the exports of other clusters are known.
+	uncompared bool
 }
 
 // conditions returns those of a ServiceExport, and whether they are final: nothing is waited for.
@@ -56,10 +60,11 @@ func (v verdict) conditions(cluster string, others []exports.Export, now time.Ti
 	}
 	ready := mcsv1beta1.NewServiceExportCondition(mcsv1beta1.ServiceExportConditionReady, metav1.ConditionTrue, mcsv1beta1.ServiceExportReasonExported,
 		"the estate's servers have the Service")
-	if final = v.delivered(); !final {
-		if now.Sub(v.since) < pendingAfter {
-			return nil, false
-		}
+	delivered := v.delivered()
+	if final = delivered && !v.uncompared; !final && now.Sub(v.since) < pendingAfter {
+		return nil, false
+	}
+	if !delivered {
 		ready.Status, ready.Reason = metav1.ConditionFalse, string(mcsv1beta1.ServiceExportReasonPending)
 		ready.Message = "no server of the estate has the Service yet: see `pentad status`"
 	}
@@ -67,6 +72,10 @@ func (v verdict) conditions(cluster string, others []exports.Export, now time.Ti
 	conflict.Reason, conflict.Message = conflictOf(append([]exports.Export{{Cluster: cluster, Service: v.service}}, others...))
 	if conflict.Reason == string(mcsv1beta1.ServiceExportReasonNoConflicts) {
 		conflict.Status = metav1.ConditionFalse
+		if v.uncompared {
+			conflict.Status, conflict.Reason = metav1.ConditionUnknown, string(mcsv1beta1.ServiceExportReasonPending)
+			conflict.Message = "no server has sent the exports of other clusters yet: see `pentad status`"
+		}
 	}
 	return []metav1.Condition{valid, ready, conflict}, final
 }
@@ -78,11 +87,17 @@ type conditionWriter struct {
 	// others are the exports of other clusters; nil: unknown.
 	others *exports.Follower
 	log    *slog.Logger
+	// compared is true once others has been complete. Only run uses it.
+	compared bool
+	// refusals limits the log lines about refused patches.
+	refusals rate.Sometimes
 
 	mu sync.Mutex
 	// bounds are what the cluster may publish; nil: unknown.
-	bounds   *catalog.Bounds
-	verdicts map[cache.ObjectName]verdict
+	bounds *catalog.Bounds
+	// undeclared is true if the estate has no such Cluster.
+	undeclared bool
+	verdicts   map[cache.ObjectName]verdict
 	// due are the ServiceExports to look at, each from a time on.
 	due map[cache.ObjectName]time.Time
 }
@@ -99,10 +114,10 @@ func (w *conditionWriter) judge(at cache.ObjectName, v *verdict) {
 	w.verdicts[at], w.due[at] = *v, v.since
 }
 
-// allow takes what the cluster may publish.
+// allow takes what the cluster may publish; nil: it isn't declared.
 func (w *conditionWriter) allow(bounds *catalog.Bounds) {
 	w.mu.Lock()
-	w.bounds = bounds
+	w.bounds, w.undeclared = bounds, bounds == nil
 	w.mu.Unlock()
 	w.otherwise(nil)
 }
@@ -111,6 +126,9 @@ func (w *conditionWriter) allow(bounds *catalog.Bounds) {
 func (w *conditionWriter) counts(s *modelpb.Service) (*modelpb.Service, *refusal) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.undeclared {
+		return nil, failedExport("cluster %s has left the estate, or isn't declared yet: `pentad cluster join` adds it", w.cluster)
+	}
 	if w.bounds == nil {
 		return s, nil
 	}
@@ -149,6 +167,7 @@ func (w *conditionWriter) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
+			w.compared = w.compared || w.others != nil && w.others.Complete()
 			for at, v := range w.take(now) {
 				if again := w.write(ctx, at, v, now); again > 0 {
 					w.mu.Lock()
@@ -185,6 +204,7 @@ func (w *conditionWriter) write(ctx context.Context, at cache.ObjectName, v verd
 	}
 	var others []exports.Export
 	if w.others != nil {
+		v.uncompared = !w.compared
 		others = w.others.Of(serviceName(at.Namespace, at.Name))
 	}
 	if v.why == nil {
@@ -227,8 +247,10 @@ func (w *conditionWriter) write(ctx context.Context, at cache.ObjectName, v verd
 	case apierrors.IsConflict(err):
 		return judgeEvery // the informer has the newer one soon
 	}
-	if err == nil || apierrors.IsForbidden(err) { // the informers say when the API server is away
+	if err == nil || LacksRight(err) { // the informers say when the API server is away
 		w.connection.Note("patch", mcsv1beta1.Resource("serviceexports/status"), err)
+	} else if errors.As(err, new(*apierrors.StatusError)) {
+		w.refusals.Do(func() { w.log.Warn("can't write the status of a ServiceExport", "export", at.String(), "error", err) })
 	}
 	if err != nil {
 		return patchAgain

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/agents/exports"
+	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -121,5 +122,22 @@ func (s *site) conditions(name string, want ...string) {
 		if time.Now().After(deadline) {
 			s.Fatalf("%s has %v, want %v", name, got, want)
 		}
+	}
+}
+
+func TestAnExportIsNotReadyAfterItsClusterHasLeft(t *testing.T) {
+	s := newSite(t, namespace("shop", nil), service("shop", "orders"))
+	check(t, s.exports.Tracker().Add(export("shop", "orders")))
+	s.declare(`{}`)
+	s.run()
+	s.conditions("orders", "Valid True Valid", "Ready True Exported", "Conflict False NoConflicts")
+	s.declared <- feed.Batch{Records: []*feed.Record{{Kind: "Cluster", Key: "hz-a-k8s"}}}
+	s.conditions("orders", "Valid True Valid", "Ready False Failed")
+}
+
+func TestConflictsAreUnknownUntilTheOtherExportsAreKnown(t *testing.T) {
+	v := verdict{service: &modelpb.Service{}, delivered: func() bool { return true }, uncompared: true}
+	if all, final := v.conditions("hz-a", nil, time.Now()); final || !meta.IsStatusConditionPresentAndEqual(all, "Conflict", metav1.ConditionUnknown) {
+		t.Errorf("got %v, final: %t", all, final)
 	}
 }

@@ -18,10 +18,13 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	clientset "k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/kubernetes/scheme"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/record"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 	mcs "sigs.k8s.io/mcs-api/pkg/client/clientset/versioned"
 
@@ -45,7 +48,7 @@ type Informer[T cache.Object] = cache.TypedSharedIndexInformer[T]
 // cluster is watched only once. Methods may be called from any goroutine.
 //
 // The informers run while Run does. An object in them lacks what nobody reads: managed fields, the last applied configuration,
-// all of a pod but its name and labels, and all of a Node but its name and the condition Ready.
+// all of a pod but its name and labels, and all of a Node but its name, its pod ranges and the condition Ready.
 type Connection struct {
 	// Core is the client for the kinds of Kubernetes itself, MCS the one for ServiceExports and ServiceImports.
 	Core clientset.Interface
@@ -227,6 +230,7 @@ func slim(object any) (any, error) {
 	case *corev1.Node:
 		return &corev1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: o.Name, UID: o.UID, ResourceVersion: o.ResourceVersion},
+			Spec:       corev1.NodeSpec{PodCIDRs: o.Spec.PodCIDRs},
 			Status:     corev1.NodeStatus{Conditions: readiness(o)},
 		}, nil
 	}
@@ -246,6 +250,13 @@ func (c *Connection) Run(ctx context.Context) error {
 // a missing right, is in the Cluster's condition SourcesRead until the same call succeeds.
 func (c *Connection) Note(verb string, resource schema.GroupResource, err error) {
 	c.access.note(verb, resource, err)
+}
+
+// Events returns a recorder that writes events into the cluster until ctx is done.
+func (c *Connection) Events(ctx context.Context) record.EventRecorder {
+	broadcaster := record.NewBroadcaster(record.WithContext(ctx))
+	broadcaster.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: c.Core.CoreV1().Events("")})
+	return broadcaster.NewRecorder(scheme.Scheme, corev1.EventSource{Component: Manager})
 }
 
 // Forget removes the errors of a resource that the agent doesn't need any more.

@@ -88,6 +88,9 @@ func translateService(s *corev1.Service, export *mcsv1beta1.ServiceExport) *mode
 	if d := s.Spec.TrafficDistribution; d != nil {
 		details.TrafficDistribution = *d
 	}
+	if ports := s.Spec.Ports; len(ports) == 1 {
+		details.PortIsNamed = ports[0].Name == portName(corev1.ServicePort{Protocol: ports[0].Protocol, Port: ports[0].Port})
+	}
 	if export != nil {
 		details.Labels, details.Annotations = export.Spec.ExportedLabels, export.Spec.ExportedAnnotations
 	}

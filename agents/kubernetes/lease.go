@@ -11,6 +11,7 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coordinationv1apply "k8s.io/client-go/applyconfigurations/coordination/v1"
 	clientset "k8s.io/client-go/kubernetes"
 )
 
@@ -33,6 +34,7 @@ var ErrReplaced = errors.New("another replica of the agent has taken over")
 // relays prefer the later holder, by the Lease's transitions.
 type Lease struct {
 	client          clientset.Interface
+	access          *access
 	namespace, name string
 	// identity is this replica's.
 	identity string
@@ -52,7 +54,7 @@ type Lease struct {
 // NewLease returns the Lease of a configuration. The identity must differ from those of the other replicas. The address is where pods reach
 // this replica, host:port; empty: they don't.
 func NewLease(c *Connection, cfg Config, identity, address string, log *slog.Logger) *Lease {
-	return &Lease{client: c.Core, namespace: cfg.namespace(), name: cfg.name(), identity: identity, address: address, log: log}
+	return &Lease{client: c.Core, access: c.access, namespace: cfg.namespace(), name: cfg.name(), identity: identity, address: address, log: log}
 }
 
 // Acquire waits until no other replica holds the Lease, and takes it. It returns the transitions of before.
@@ -69,9 +71,9 @@ func (l *Lease) Acquire(ctx context.Context) (before int32, err error) {
 				seen, since = lease.Spec, time.Now()
 			}
 			l.note(lease)
+			before = max(before, deref32(lease.Spec.LeaseTransitions)) // a Lease that was deleted begins at 0 again
 			holder := deref(lease.Spec.HolderIdentity)
 			if free := holder == "" || holder == l.identity || time.Since(since) > lasts(lease.Spec); free {
-				before = deref32(lease.Spec.LeaseTransitions)
 				if err = l.take(ctx, lease, before+1); err == nil {
 					return before, nil
 				}
@@ -100,8 +102,8 @@ func (l *Lease) get(ctx context.Context) (*coordinationv1.Lease, error) {
 	if !apierrors.IsNotFound(err) {
 		return lease, err
 	}
-	lease = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: l.namespace, Name: l.name}}
-	made, err := l.client.CoordinationV1().Leases(l.namespace).Create(ctx, lease, metav1.CreateOptions{FieldManager: Manager})
+	// RBAC can limit a creation to one name only if it is a server-side apply.
+	made, err := l.client.CoordinationV1().Leases(l.namespace).Apply(ctx, coordinationv1apply.Lease(l.name, l.namespace), metav1.ApplyOptions{FieldManager: Manager})
 	if err != nil {
 		return nil, fmt.Errorf("there is no Lease %s/%s: apply the manifest that `pentad cluster upgrade` prints: %w", l.namespace, l.name, err)
 	}
@@ -151,6 +153,7 @@ func (l *Lease) Keep(ctx context.Context) error {
 		if ctx.Err() != nil || apierrors.IsConflict(err) {
 			continue // the next look says who holds it
 		}
+		l.access.noteOwn(coordinationv1.Resource("leases"), "the agent can't renew its Lease, so it updates no imports and no status of routes", err)
 		if failing != (err != nil) {
 			if failing = err != nil; failing {
 				l.log.Warn("the Lease isn't renewed: this replica stays active until another one takes over", "error", err)

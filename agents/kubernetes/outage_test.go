@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,8 @@ type machines struct {
 	*translator
 	// ready is what Kubernetes says of each endpoint.
 	ready []bool
+	// evicted says that the pods that aren't ready terminate.
+	evicted bool
 }
 
 func newMachines(t *testing.T, count int) *machines {
@@ -40,7 +43,7 @@ func newMachines(t *testing.T, count int) *machines {
 func (m *machines) node(i int, ready corev1.ConditionStatus) []feed.Change {
 	m.add(m.T, &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("node-%d", i)},
-		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}},
+		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready, LastTransitionTime: metav1.NewTime(m.now)}}},
 	})
 	return m.look()
 }
@@ -51,7 +54,8 @@ func (m *machines) endpoints() []feed.Change {
 	for i, ready := range m.ready {
 		node := fmt.Sprintf("node-%d", i)
 		s.Endpoints = append(s.Endpoints, discoveryv1.Endpoint{
-			Addresses: []string{fmt.Sprintf("10.0.0.%d", i+1)}, NodeName: &node, Conditions: discoveryv1.EndpointConditions{Ready: &ready},
+			Addresses: []string{fmt.Sprintf("10.0.0.%d", i+1)}, NodeName: &node,
+			Conditions: discoveryv1.EndpointConditions{Ready: &ready, Serving: &ready, Terminating: new(m.evicted && !ready)},
 		})
 	}
 	m.add(m.T, s)
@@ -122,10 +126,66 @@ func TestAnAgentThatStartsInAnOutageGoesOnWithWhatItsFeedHad(t *testing.T) {
 		m.node(i, corev1.ConditionUnknown)
 	}
 	again := newTranslator(m.objects)
-	again.now = m.now.Add(time.Hour)
+	again.now = m.now.Add(outageLimit / 2)
 	again.look()
 	again.resume(before)
 	if got, want := states(t, again.all()), []string{"10.0.0.1 READY", "10.0.0.2 READY", "10.0.0.3 READY"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
+}
+
+// twoOfThreeDie returns a cluster whose first two Nodes have just become Unknown.
+func twoOfThreeDie(t *testing.T) *machines {
+	m := newMachines(t, 3)
+	m.node(0, corev1.ConditionUnknown)
+	m.node(1, corev1.ConditionUnknown)
+	m.ready = []bool{false, false, true}
+	m.endpoints()
+	m.want(3, "with two of three Nodes Unknown")
+	return m
+}
+
+func TestEvictedPodsOfDeadNodesAreOnlyALastResort(t *testing.T) {
+	m := twoOfThreeDie(t)
+	m.evicted = true
+	m.endpoints()
+	if got, want := states(t, m.whole()), []string{"10.0.0.1 UNHEALTHY", "10.0.0.2 UNHEALTHY", "10.0.0.3 READY"}; !slices.Equal(got, want) {
+		t.Errorf("after the eviction: %v, want %v", got, want)
+	}
+	m.now = m.now.Add(outageLimit)
+	m.look()
+	if got, want := states(t, m.whole()), []string{"10.0.0.3 READY"}; !slices.Equal(got, want) {
+		t.Errorf("after the limit: %v, want %v", got, want)
+	}
+}
+
+func TestKeptStatesAreReportedAndEndAlsoAcrossARestart(t *testing.T) {
+	m := twoOfThreeDie(t)
+	until := m.now.Add(outageLimit)
+	m.outage, m.now = outage{}, m.now.Add(outageLead/2)
+	m.look()
+	m.want(3, "after a restart")
+	if got := fmt.Sprint(m.outage.problem()); !strings.Contains(got, "2 of 3 Nodes") || !strings.Contains(got, until.UTC().Format(time.RFC3339)) {
+		t.Errorf("the problem is %s", got)
+	}
+	m.now = until
+	m.look()
+	m.want(1, "after the limit")
+	check(t, m.outage.problem())
+}
+
+func TestADeletedNodeLosesItsEndpointsAtOnce(t *testing.T) {
+	m := twoOfThreeDie(t)
+	check(t, m.nodes.Delete(get[corev1.Node](m.nodes, "node-0")))
+	m.look()
+	m.want(2, "after the deletion")
+}
+
+func TestANodeThatReturnsDuringAnOutageIsBelievedAgain(t *testing.T) {
+	m := twoOfThreeDie(t)
+	m.node(2, corev1.ConditionUnknown)
+	m.node(0, corev1.ConditionTrue)
+	m.now = m.now.Add(2 * outageTail)
+	m.look()
+	m.want(2, "with a failed pod on the Node that has returned")
 }

@@ -3,13 +3,16 @@ package kubernetes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	corefake "k8s.io/client-go/kubernetes/fake"
@@ -177,4 +180,33 @@ func TestASecretWithAForeignKeyIsRefused(t *testing.T) {
 	if err := a.Take(t.Context(), 0, 1); err == nil {
 		t.Error("a file outside of the data folder was written")
 	}
+}
+
+func TestADeletedLeaseAndSecretAreReportedUntilTheAgentMayCreateThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var forbidden atomic.Bool
+		core := corefake.NewClientset()
+		core.PrependReactor("*", "*", func(a clienttesting.Action) (bool, runtime.Object, error) {
+			return a.GetVerb() == "create" || a.GetVerb() == "patch" && forbidden.Load(), nil, apierrors.NewForbidden(a.GetResource().GroupResource(), "", nil)
+		})
+		c, r := &Connection{Core: core, access: newAccess(quiet)}, &replica{dir: t.TempDir()}
+		r.Lease, r.State = NewLease(c, Config{}, "a", "", quiet), NewState(c, Config{}, r.dir, quiet)
+		r.write(t, "installation", "one")
+		r.activate(t)
+		go func() { _ = r.Keep(t.Context()) }()
+		go func() { _ = r.Run(t.Context()) }()
+		forbidden.Store(true)
+		check(t, core.CoordinationV1().Leases("pentad-system").Delete(t.Context(), "pentad-agent", metav1.DeleteOptions{}),
+			core.CoreV1().Secrets("pentad-system").Delete(t.Context(), "pentad-agent", metav1.DeleteOptions{}))
+		time.Sleep(2 * verifyEvery)
+		if got := fmt.Sprint(c.access.problem()); !strings.Contains(got, "renew its Lease") || !strings.Contains(got, "save its state") {
+			t.Errorf("the problem is %s", got)
+		}
+		forbidden.Store(false)
+		time.Sleep(3 * leaseEvery)
+		saved, err := r.Saved(t.Context(), "installation")
+		if check(t, err, c.access.problem()); string(saved) != "one" || !r.Confirmed() {
+			t.Errorf("the Secret has %q; the Lease is held: %t", saved, r.Confirmed())
+		}
+	})
 }

@@ -25,7 +25,7 @@ type selection struct {
 	// path is the file in the data folder; empty: there is none.
 	path string
 	log  *slog.Logger
-	// allowed is called with what the Cluster may publish.
+	// allowed is called with what the Cluster may publish, or with nil if it isn't declared.
 	allowed func(*catalog.Bounds)
 	// last is the selector that heed or stored returned last, as text; empty: none.
 	last string
@@ -71,12 +71,16 @@ func namespaces(exports *v1alpha1.ClusterExports) (labels.Selector, error) {
 // the last selection holds: it may be declared again.
 func (s *selection) heed(b feed.Batch) labels.Selector {
 	var declared *feed.Record
+	missing := b.Reset
 	for _, r := range b.Records {
-		if r.Kind == v1alpha1.KindCluster && r.Key == s.cluster && r.Value != nil {
-			declared = r
+		if r.Kind == v1alpha1.KindCluster && r.Key == s.cluster {
+			declared, missing = r, r.Value == nil
 		}
 	}
-	if declared == nil {
+	if missing {
+		s.allowed(nil)
+	}
+	if declared == nil || missing {
 		if b.Reset && s.last == "" {
 			s.last = text(labels.Nothing())
 			return labels.Nothing()

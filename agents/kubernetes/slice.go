@@ -16,14 +16,14 @@ func readable(s *discoveryv1.EndpointSlice) bool {
 	return !imported && s.AddressType != discoveryv1.AddressTypeFQDN
 }
 
-// stateOf is the state of an endpoint. It is gone if it terminates and doesn't serve any more.
+// stateOf is the state of an endpoint. It is gone if it terminates and doesn't serve any more. In discovery/v1, ready and serving
+// are true if they are missing.
 func stateOf(c discoveryv1.EndpointConditions) (state modelpb.EndpointState, gone bool) {
-	is := func(condition *bool) bool { return condition != nil && *condition }
 	switch {
 	case c.Ready == nil || *c.Ready:
 		return modelpb.EndpointState_ENDPOINT_STATE_READY, false
-	case is(c.Terminating):
-		return modelpb.EndpointState_ENDPOINT_STATE_DRAINING, !is(c.Serving)
+	case c.Terminating != nil && *c.Terminating:
+		return modelpb.EndpointState_ENDPOINT_STATE_DRAINING, c.Serving != nil && !*c.Serving
 	}
 	return modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY, false
 }

@@ -12,12 +12,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/client-go/kubernetes/scheme"
-	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/record"
 
@@ -61,12 +60,13 @@ func (s *Settings) New(env source.Environment) (source.Source, error) {
 	}
 	return &Source{
 		connection: s.Connection, selection: &selection{cluster: env.Cluster, path: path, log: env.Log}, intent: env.Intent, log: env.Log,
-		others: s.Others,
+		others: s.Others, name: env.Name,
 	}, nil
 }
 
 // Source reads the Services that a Kubernetes cluster exports. It is a source.Source.
 type Source struct {
+	name       string
 	connection *Connection
 	selection  *selection
 	// intent is nil if nobody says what Cluster.spec.exports is.
@@ -109,7 +109,7 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 		}
 	})
 	conditions := &conditionWriter{
-		cluster: s.selection.cluster, connection: s.connection, others: s.others, log: s.log,
+		cluster: s.selection.cluster, connection: s.connection, others: s.others, log: s.log, refusals: rate.Sometimes{Interval: time.Minute},
 		verdicts: map[cache.ObjectName]verdict{}, due: map[cache.ObjectName]time.Time{},
 	}
 	s.selection.allowed = conditions.allow
@@ -128,15 +128,12 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 			})
 		})
 	}
-	broadcaster := record.NewBroadcaster(record.WithContext(ctx))
-	defer broadcaster.Shutdown()
-	broadcaster.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: s.connection.Core.CoreV1().Events("")})
-	events := broadcaster.NewRecorder(scheme.Scheme, corev1.EventSource{Component: Manager})
-	r := &reading{source: s, out: out, seen: seen, conditions: conditions, events: events, translator: newTranslator(objects{
+	r := &reading{source: s, out: out, seen: seen, conditions: conditions, events: s.connection.Events(ctx), translator: newTranslator(objects{
 		services: s.connection.Services.GetIndexer(), slices: s.connection.EndpointSlices.GetIndexer(),
 		namespaces: s.connection.Namespaces.GetIndexer(), nodes: s.connection.Nodes.GetIndexer(), exports: s.connection.ServiceExports.GetIndexer(),
 		pods: s.connection.Pods.GetIndexer(),
 	})}
+	r.translator.source = s.name
 	return r.run(ctx, complete)
 }
 
@@ -208,6 +205,7 @@ func (r *reading) begin(ctx context.Context) error {
 			r.source.log.Warn("most Nodes are Unknown, and it isn't known which endpoints were ready before", "error", err)
 		}
 		r.translator.resume(last)
+		r.problem()
 	}
 	return r.hand(r.translator.all(), r.out.Replace)
 }
@@ -218,6 +216,7 @@ func (r *reading) changes() []feed.Change {
 	var changes []feed.Change
 	if taken.nodes { // first: Kubernetes changes the endpoints because of the Nodes
 		changes = t.look()
+		r.problem()
 	}
 	if taken.selected != nil {
 		t.selected = taken.selected
@@ -285,7 +284,7 @@ func (r *reading) note(good []feed.Change, invalid map[string]error) {
 
 // problem tells the agent what keeps the source from reading.
 func (r *reading) problem() {
-	errs := []error{r.source.connection.access.problem()}
+	errs := []error{r.source.connection.access.problem(), r.translator.outage.problem()}
 	if !r.selects {
 		errs = append(errs, errors.New("no server has said yet what the Cluster exports: the agent waits, and what it exported before stays"))
 	}

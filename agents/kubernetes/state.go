@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	corev1apply "k8s.io/client-go/applyconfigurations/core/v1"
 	clientset "k8s.io/client-go/kubernetes"
 
 	"pentad.dev/pentad/process"
@@ -27,6 +28,8 @@ import (
 const (
 	// saveEvery is how often the data folder is compared with the Secret.
 	saveEvery = time.Second
+	// verifyEvery is how often the Secret is read although the data folder is unchanged: somebody may have deleted it.
+	verifyEvery = 15 * time.Second
 	// maxState bounds the files, in bytes. Kubernetes takes a MiB.
 	maxState = 900 << 10
 	// termFile has the transitions of the Lease with which this data folder was last in use, identityFile the replica's identity. Both
@@ -60,6 +63,7 @@ func Identity(dir string) (string, error) {
 // incarnations, the estate's level, and the certificate with its key.
 type State struct {
 	client          clientset.Interface
+	access          *access
 	namespace, name string
 	dir             string
 	log             *slog.Logger
@@ -69,11 +73,13 @@ type State struct {
 	term int32
 	// saved are the files as the Secret has them; nil: unknown.
 	saved map[string][]byte
+	// verified is when that was last seen.
+	verified time.Time
 }
 
 // NewState returns the State of a configuration and a data folder.
 func NewState(c *Connection, cfg Config, dir string, log *slog.Logger) *State {
-	return &State{client: c.Core, namespace: cfg.namespace(), name: cfg.name(), dir: dir, log: log}
+	return &State{client: c.Core, access: c.access, namespace: cfg.namespace(), name: cfg.name(), dir: dir, log: log}
 }
 
 // Take prepares the data folder for a replica that has just become active. before are the Lease's transitions until then: if they
@@ -179,15 +185,20 @@ func (s *State) Save(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	files, err := s.files()
-	if err != nil || s.saved != nil && maps.EqualFunc(files, s.saved, slices.Equal) {
+	if err != nil || s.saved != nil && maps.EqualFunc(files, s.saved, slices.Equal) && time.Since(s.verified) < verifyEvery {
 		return err
 	}
 	secret, err := s.get(ctx)
 	if err != nil {
 		return err
 	}
-	if later, _ := strconv.Atoi(secret.Annotations[termAnnotation]); later > int(s.term) {
+	written, _ := strconv.Atoi(secret.Annotations[termAnnotation])
+	if written > int(s.term) {
 		return fmt.Errorf("secret %s/%s: %w", s.namespace, s.name, ErrReplaced)
+	}
+	if written == int(s.term) && maps.EqualFunc(files, secret.Data, slices.Equal) {
+		s.saved, s.verified = files, time.Now()
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
@@ -197,7 +208,7 @@ func (s *State) Save(ctx context.Context) error {
 	if _, err := s.client.CoreV1().Secrets(s.namespace).Update(ctx, secret, metav1.UpdateOptions{FieldManager: Manager}); err != nil {
 		return fmt.Errorf("secret %s/%s: %w", s.namespace, s.name, err)
 	}
-	s.saved = files
+	s.saved, s.verified = files, time.Now()
 	return nil
 }
 
@@ -216,8 +227,8 @@ func (s *State) get(ctx context.Context) (*corev1.Secret, error) {
 	defer cancel()
 	secret, err := s.client.CoreV1().Secrets(s.namespace).Get(ctx, s.name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		secret = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: s.name}}
-		secret, err = s.client.CoreV1().Secrets(s.namespace).Create(ctx, secret, metav1.CreateOptions{FieldManager: Manager})
+		// RBAC can limit a creation to one name only if it is a server-side apply.
+		secret, err = s.client.CoreV1().Secrets(s.namespace).Apply(ctx, corev1apply.Secret(s.name, s.namespace), metav1.ApplyOptions{FieldManager: Manager})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("secret %s/%s: %w: if a right is missing, apply the manifest that `pentad cluster upgrade` prints", s.namespace, s.name, err)
@@ -237,6 +248,7 @@ func (s *State) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		err := s.Save(ctx)
+		s.access.noteOwn(corev1.Resource("secrets"), "the agent can't save its state, so its next replica may need a new token", err)
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:

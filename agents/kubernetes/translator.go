@@ -33,6 +33,9 @@ func get[T any](from cache.Indexer, key string) *T {
 // goroutine. It holds nothing for each endpoint but the bytes of its records, which it shares with the feed.
 type translator struct {
 	objects
+	// source is the name of the source, and ranges the value of its record with the pod ranges.
+	source string
+	ranges []byte
 	// selected selects the namespaces whose Services are exported without a ServiceExport.
 	selected labels.Selector
 	outage   outage
@@ -114,6 +117,9 @@ func (t *translator) all() []feed.Change {
 // whole returns the whole set as it was translated last.
 func (t *translator) whole() []feed.Change {
 	var whole []feed.Change
+	if t.ranges != nil {
+		whole = append(whole, feed.Change{Kind: model.KindSourceReport, Key: t.source, Value: t.ranges})
+	}
 	for at, s := range t.said {
 		service := serviceName(at.Namespace, at.Name)
 		whole = append(whole, feed.Change{Kind: model.KindService, Key: service, Value: s.service})
@@ -282,23 +288,27 @@ func (t *translator) keeper(before saidSlice, after *saidSlice) keeper {
 			after.lost = map[string]lostState{}
 		}
 		after.lost[address] = lost
-		if t.outage.keeps(deref(e.NodeName), lost.at) {
-			return lost.state, false
+		switch {
+		case !t.outage.keeps(deref(e.NodeName), lost.at):
+			return state, gone
+		case state == modelpb.EndpointState_ENDPOINT_STATE_DRAINING && lost.state == modelpb.EndpointState_ENDPOINT_STATE_READY:
+			// The pod is evicted. It may still run, so callers try it if no endpoint is ready anywhere.
+			return modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY, false
 		}
-		return state, gone
+		return lost.state, false
 	}
 }
 
-// look takes the Nodes as they are now, and returns the records that differ because an outage begins, spreads or ends.
+// look takes the Nodes as they are now, and returns the records that differ because of their pod ranges or an outage.
 func (t *translator) look() []feed.Change {
 	var nodes []*corev1.Node
 	for _, n := range t.nodes.List() {
 		nodes = append(nodes, n.(*corev1.Node))
 	}
+	changes := t.updateRanges(nodes)
 	if !t.outage.look(nodes, t.now) {
-		return nil
+		return changes
 	}
-	var changes []feed.Change
 	for at, s := range t.said {
 		affected := map[string]bool{}
 		for _, slice := range s.slices {

@@ -244,3 +244,19 @@ func states(t *testing.T, records []feed.Change) (all []string) {
 	slices.Sort(all)
 	return all
 }
+
+func TestAMissingServingConditionIsTrue(t *testing.T) {
+	state, gone := stateOf(discoveryv1.EndpointConditions{Ready: new(false), Terminating: new(true)})
+	if state != modelpb.EndpointState_ENDPOINT_STATE_DRAINING || gone {
+		t.Errorf("got %s, gone: %t; want a draining endpoint", state, gone)
+	}
+}
+
+func TestARecordSaysWhetherAPortLikeTCP5432IsNamed(t *testing.T) {
+	for name, want := range map[string]bool{"": false, "tcp-5432": true} {
+		s := &corev1.Service{Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Name: name, Port: 5432}}}}
+		if got := translateService(s, nil); got.GetDetails().GetPortIsNamed() != want || got.GetPorts()[0].GetName() != "tcp-5432" {
+			t.Errorf("the port %q gives %v", name, got)
+		}
+	}
+}

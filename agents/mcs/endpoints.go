@@ -30,20 +30,21 @@ type place struct {
 	ports map[int]uint16
 }
 
-// endpointSlices returns those of an import, by name. Each has one source cluster.
-func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *catalog.Service, names map[string]string) []*discoveryv1.EndpointSlice {
+// endpointSlices returns those of an import, by name. Each has one source cluster. live is Import.live.
+func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *catalog.Service, names map[string]string) (all []*discoveryv1.EndpointSlice, live bool) {
 	clusters := map[string]map[netip.Addr][]*place{}
 	for i, port := range s.Ports {
 		for _, c := range v.Chosen(s, port) {
 			if clusters[c.Name] == nil {
 				clusters[c.Name] = map[netip.Addr][]*place{}
 			}
+			silent := slices.ContainsFunc(s.Clusters, func(in catalog.ClusterEndpoints) bool { return in.Cluster == c.Name && in.Silent })
 			for _, e := range c.Endpoints {
+				live = live || !silent && !e.Lost && e.State == modelpb.EndpointState_ENDPOINT_STATE_READY
 				put(clusters[c.Name], i, e)
 			}
 		}
 	}
-	var all []*discoveryv1.EndpointSlice
 	for cluster, addresses := range clusters {
 		for signature, places := range alike(addresses, s.Ports) {
 			slices.SortFunc(places, func(a, b *place) int { return cmp.Or(a.Address.Compare(b.Address), cmp.Compare(a.State, b.State)) })
@@ -62,14 +63,16 @@ func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *cata
 					slice.AddressType = discoveryv1.AddressTypeIPv6
 				}
 				for _, p := range some {
-					slice.Endpoints = append(slice.Endpoints, endpoint(p, cluster == v.Cluster))
+					e := endpoint(p, cluster == v.Cluster)
+					e.Hints = hints(e, s.Details.GetTrafficDistribution())
+					slice.Endpoints = append(slice.Endpoints, e)
 				}
 				all = append(all, slice)
 			}
 		}
 	}
 	slices.SortFunc(all, func(a, b *discoveryv1.EndpointSlice) int { return cmp.Compare(a.Name, b.Name) })
-	return all
+	return all, live
 }
 
 // put adds an endpoint of a port. An endpoint of a slice has one state, and one number for each port.
@@ -137,6 +140,21 @@ func endpoint(p *place, own bool) discoveryv1.Endpoint {
 		e.NodeName = text(p.Details.GetNode())
 	}
 	return e
+}
+
+// hints returns what kube-proxy needs to follow a trafficDistribution. Kubernetes writes hints only for Services with a selector.
+func hints(e discoveryv1.Endpoint, distribution string) *discoveryv1.EndpointHints {
+	var h discoveryv1.EndpointHints
+	if e.Zone != nil && slices.Contains([]string{"PreferClose", "PreferSameZone", "PreferSameNode"}, distribution) {
+		h.ForZones = []discoveryv1.ForZone{{Name: *e.Zone}}
+	}
+	if e.NodeName != nil && distribution == "PreferSameNode" {
+		h.ForNodes = []discoveryv1.ForNode{{Name: *e.NodeName}}
+	}
+	if h.ForZones == nil && h.ForNodes == nil {
+		return nil
+	}
+	return &h
 }
 
 // text returns a copy without the memory around it; nil: it is empty.

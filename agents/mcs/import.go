@@ -25,6 +25,10 @@ import (
 // derivedService is the annotation of a ServiceImport with the name of the Service behind it (KEP-1645).
 const derivedService = "multicluster.kubernetes.io/derived-service"
 
+// exportedLabels and exportedAnnotations are annotations of a ServiceImport. They list the keys that come from the export, so that the
+// agent removes no others.
+const exportedLabels, exportedAnnotations = "pentad.dev/exported-labels", "pentad.dev/exported-annotations"
+
 // Import is a service as objects of a Kubernetes cluster. They lack what the API server decides: UIDs and addresses.
 type Import struct {
 	ServiceImport *mcsv1beta1.ServiceImport
@@ -33,6 +37,8 @@ type Import struct {
 	EndpointSlices []*discoveryv1.EndpointSlice
 	// known are the clusters that export the service, also those without endpoints for this one.
 	known []string
+	// live is true if a ready endpoint comes from a cluster and a registry that answer.
+	live bool
 }
 
 // newImport returns a service's objects, or nil if it is not importable.
@@ -41,13 +47,18 @@ func newImport(v imports.View, s *catalog.Service) *Import {
 	if !ok {
 		return nil
 	}
-	names := portNames(s.Ports)
+	names := portNames(s)
 	i := &Import{Service: derived(at, s, names), ServiceImport: serviceImport(at, s, names)}
 	i.ServiceImport.Annotations[derivedService] = i.Service.Name
 	if v.Owner != nil {
 		i.ServiceImport.OwnerReferences = []metav1.OwnerReference{*v.Owner}
 	}
-	i.EndpointSlices = endpointSlices(v, at, i.Service.Name, s, names)
+	i.EndpointSlices, i.live = endpointSlices(v, at, i.Service.Name, s, names)
+	// With Local, kube-proxy drops all calls unless an endpoint is on a Node of this cluster.
+	if !i.has(func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready && e.NodeName != nil }) {
+		i.Service.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyCluster)
+	}
+	i.Service.Spec.TrafficDistribution = i.ServiceImport.Spec.TrafficDistribution
 	for _, c := range s.Clusters {
 		i.known = append(i.known, c.Cluster)
 		if !c.Expired {
@@ -57,12 +68,14 @@ func newImport(v imports.View, s *catalog.Service) *Import {
 	return i
 }
 
-// portNames returns what ports are called in the cluster. A single one called like tcp-80 had no name where it comes from.
-func portNames(ports []*modelpb.Port) map[string]string {
+// portNames returns what ports are called in the cluster. A single one called like tcp-80 had no name where it comes from, unless
+// the export says otherwise.
+func portNames(s *catalog.Service) map[string]string {
+	ports := s.Ports
 	names := make(map[string]string, len(ports))
 	for _, p := range ports {
 		names[p.GetName()] = p.GetName()
-		if len(ports) == 1 && p.GetName() == fmt.Sprintf("%s-%d", strings.ToLower(string(transport(p))), p.GetNumber()) {
+		if len(ports) == 1 && !s.Details.GetPortIsNamed() && p.GetName() == fmt.Sprintf("%s-%d", strings.ToLower(string(transport(p))), p.GetNumber()) {
 			names[p.GetName()] = ""
 		}
 	}
@@ -113,6 +126,11 @@ func serviceImport(at cache.ObjectName, s *catalog.Service, names map[string]str
 	}
 	maps.Copy(i.Annotations, s.Details.GetAnnotations())
 	i.Annotations[imports.ManagedBy] = kubernetes.Manager
+	for list, exported := range map[string]map[string]string{exportedLabels: s.Details.GetLabels(), exportedAnnotations: s.Details.GetAnnotations()} {
+		if delete(i.Annotations, list); len(exported) > 0 {
+			i.Annotations[list] = strings.Join(slices.Sorted(maps.Keys(exported)), ",")
+		}
+	}
 	if s.Details.GetHeadless() {
 		i.Spec.Type = mcsv1beta1.Headless
 	}
@@ -208,7 +226,9 @@ func digest(values ...any) string {
 
 // ready reports whether callers reach any endpoint.
 func (i *Import) ready() bool {
-	return slices.ContainsFunc(i.EndpointSlices, func(s *discoveryv1.EndpointSlice) bool {
-		return slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready })
-	})
+	return i.has(func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready })
+}
+
+func (i *Import) has(wanted func(discoveryv1.Endpoint) bool) bool {
+	return slices.ContainsFunc(i.EndpointSlices, func(s *discoveryv1.EndpointSlice) bool { return slices.ContainsFunc(s.Endpoints, wanted) })
 }

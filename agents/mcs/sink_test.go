@@ -36,6 +36,8 @@ type cluster struct {
 	active  atomic.Bool
 	// refuses, if set, is what requests that write get.
 	refuses atomic.Pointer[apierrors.StatusError]
+	// admit, if set, decides about each object that is created.
+	admit atomic.Pointer[func(runtime.Object) error]
 
 	mu sync.Mutex
 	// services are what the catalog has.
@@ -50,6 +52,10 @@ func newCluster(t *testing.T, namespaces ...string) *cluster {
 	refuse := func(a clienttesting.Action) (bool, runtime.Object, error) {
 		if err := c.refuses.Load(); err != nil && !slices.Contains([]string{"get", "list", "watch"}, a.GetVerb()) {
 			return true, nil, err
+		}
+		if admit := c.admit.Load(); admit != nil && a.GetVerb() == "create" {
+			err := (*admit)(a.(clienttesting.CreateAction).GetObject())
+			return err != nil, nil, err
 		}
 		return false, nil, nil
 	}

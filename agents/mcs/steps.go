@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	mcsv1beta1 "sigs.k8s.io/mcs-api/pkg/apis/v1beta1"
 
@@ -49,7 +48,7 @@ func (e existing) sources() []string {
 // the objects have changed.
 //
 // withdrawn says of a cluster that isn't among the exporting ones whether that is certain. Otherwise what comes from it is kept, and kept
-// is true: ask again later. refused is why the API server doesn't take the Service; nil: it does.
+// is true: ask again later. refused is why the API server refused the last attempt, or nil.
 func (e existing) steps(want *Import, withdrawn func(cluster string) bool, refused error) (all []imports.Step, kept bool, err error) {
 	if e.serviceImport != nil && !ours(e.serviceImport) {
 		if want != nil {
@@ -59,7 +58,10 @@ func (e existing) steps(want *Import, withdrawn func(cluster string) bool, refus
 	}
 	if want == nil {
 		if slices.ContainsFunc(e.sources(), func(c string) bool { return !withdrawn(c) }) {
-			return nil, true, nil
+			if e.serviceImport != nil {
+				e.status(&Import{ServiceImport: e.serviceImport}, nil, unconfirmed(), &all)
+			}
+			return all, true, nil
 		}
 		return e.removal(), false, nil
 	}
@@ -72,8 +74,13 @@ func (e existing) steps(want *Import, withdrawn func(cluster string) bool, refus
 	}
 	behind, old := e.service(want, owner, &all)
 	spare := e.endpoints(want, owner, silent, &all)
-	if behind == nil || !e.describe(want, behind, &all) { // one change of an object at a time
-		e.status(want, silent, behind, refused, &all)
+	creates := slices.ContainsFunc(all, func(s imports.Step) bool { return s.Verb == imports.Create })
+	addressed := behind != nil && e.describe(want, behind, &all)
+	switch {
+	case refused != nil && len(all)+len(spare)+len(old) > 0:
+		e.status(want, silent, refusal(refused), &all)
+	case addressed && !creates:
+		e.status(want, silent, e.readiness(want, silent), &all)
 	}
 	for _, s := range spare {
 		all = append(all, imports.Step{Verb: imports.Delete, Object: s})
@@ -118,6 +125,7 @@ func (e existing) service(want *Import, owner metav1.OwnerReference, all *[]impo
 	imports.Adopt(after, want.Service)
 	after.Spec.Ports, after.Spec.InternalTrafficPolicy = want.Service.Spec.Ports, want.Service.Spec.InternalTrafficPolicy
 	after.Spec.SessionAffinity, after.Spec.SessionAffinityConfig = want.Service.Spec.SessionAffinity, want.Service.Spec.SessionAffinityConfig
+	after.Spec.TrafficDistribution = want.Service.Spec.TrafficDistribution
 	imports.Change(imports.Patch, behind, after, all)
 	return behind, old
 }
@@ -154,38 +162,21 @@ func (e existing) endpoints(want *Import, owner metav1.OwnerReference, silent []
 	return spare
 }
 
-// describe changes the import itself, with the addresses of its Service, and reports whether that is necessary.
-func (e existing) describe(want *Import, behind *corev1.Service, all *[]imports.Step) (changes bool) {
+// describe changes the import itself, with the addresses of its Service, and reports whether it has them already.
+func (e existing) describe(want *Import, behind *corev1.Service, all *[]imports.Step) (addressed bool) {
 	after := e.serviceImport.DeepCopy()
-	after.Labels, after.Annotations, after.OwnerReferences = want.ServiceImport.Labels, want.ServiceImport.Annotations, want.ServiceImport.OwnerReferences
+	for list, from := range map[string]map[string]string{exportedLabels: after.Labels, exportedAnnotations: after.Annotations} {
+		for key := range strings.SplitSeq(e.serviceImport.Annotations[list], ",") {
+			delete(from, key)
+		}
+		delete(after.Annotations, list)
+	}
+	imports.Adopt(after, want.ServiceImport)
 	after.Spec = want.ServiceImport.Spec
 	after.Spec.IPFamilies = behind.Spec.IPFamilies
 	if after.Spec.Type != mcsv1beta1.Headless {
 		after.Spec.IPs = behind.Spec.ClusterIPs
 	}
-	before := len(*all)
 	imports.Change(imports.Patch, e.serviceImport, after, all)
-	return len(*all) > before
-}
-
-func (e existing) status(want *Import, silent []string, behind *corev1.Service, refused error, all *[]imports.Step) {
-	if behind == nil && refused == nil {
-		return // it is being created
-	}
-	after := e.serviceImport.DeepCopy()
-	after.Status.EndpointSliceObjects = want.ServiceImport.Status.EndpointSliceObjects
-	after.Status.Clusters = slices.Clone(want.ServiceImport.Status.Clusters)
-	for _, c := range silent {
-		after.Status.Clusters = append(after.Status.Clusters, mcsv1beta1.ClusterStatus{Cluster: c})
-	}
-	ready := mcsv1beta1.NewServiceImportCondition(mcsv1beta1.ServiceImportConditionReady, metav1.ConditionTrue, mcsv1beta1.ServiceImportReasonReady,
-		"the service has an address in this cluster")
-	if behind == nil {
-		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, string(mcsv1beta1.ServiceImportReasonPending), refused.Error()
-		if strings.Contains(ready.Message, "ipFamilies") {
-			ready.Reason = string(mcsv1beta1.ServiceImportReasonIPFamilyNotSupported)
-		}
-	}
-	meta.SetStatusCondition(&after.Status.Conditions, ready)
-	imports.Change(imports.PatchStatus, e.serviceImport, after, all)
+	return slices.Equal(after.Spec.IPs, e.serviceImport.Spec.IPs) && slices.Equal(after.Spec.IPFamilies, e.serviceImport.Spec.IPFamilies)
 }

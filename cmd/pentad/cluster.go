@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/agents/autoscaling"
@@ -89,6 +91,12 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 		Cluster: cluster.Name, Place: process.Place{Region: center.Spec.Region, Center: center.Name}, Image: image,
 		Imports: cluster.Spec.Imports != nil, ServiceEntries: cluster.Spec.ServiceEntries != nil,
 		ExternalMetrics: cluster.Annotations[externalMetricsAnnotation] == "true",
+	}
+	if config.Imports {
+		config.ImportNamespaces = cluster.Spec.Imports.NamespaceSelector
+	}
+	if config.ServiceEntries {
+		config.ServiceEntryNamespaces = cluster.Spec.ServiceEntries.NamespaceSelector
 	}
 	for _, m := range members.Members {
 		if m.Wanted != "removed" && m.GRPC != "" {
@@ -255,7 +263,7 @@ The command may be repeated.`,
 			if err := leave(cmd.Context(), cmd.ErrOrStderr(), c, args[0], dryRun); err != nil {
 				return err
 			}
-			text, err := manifest.Leave()
+			text, err := manifest.LeaveCluster(args[0])
 			if err != nil {
 				return err
 			}
@@ -291,12 +299,34 @@ func leave(ctx context.Context, out io.Writer, c *client.Client, name string, dr
 			"This is what kubectl would have to delete there:\n", name)
 		return nil
 	}
+	if cluster != nil {
+		awaitCleanup(ctx, out, cluster)
+	}
 	said, err := c.RevokeIdentity(ctx, "cluster", name, "the cluster left the estate")
 	if err != nil {
 		return cli.AsUsage(fmt.Errorf("cluster %s is withdrawn, but its certificates are still valid: run the command again: %w", name, err))
 	}
 	fmt.Fprintf(out, "cluster %s is withdrawn; %s\nThe namespace %s stays there: delete it if nobody else uses it.\n", name, said, manifest.Namespace)
 	return nil
+}
+
+// cleanupTakes is the time that an agent gets between the deletion of its Cluster and the loss of its certificate and its rights.
+const cleanupTakes = 5 * time.Second
+
+// awaitCleanup lets the agent of a deleted Cluster update the status of routes and ServiceExports, which kubectl doesn't delete.
+func awaitCleanup(ctx context.Context, out io.Writer, cluster *v1alpha1.Cluster) {
+	connected := meta.FindStatusCondition(cluster.Status.Conditions, v1alpha1.ConditionConnected)
+	if connected == nil {
+		return
+	}
+	if connected.Status != metav1.ConditionTrue { // the condition may be a minute old, so the agent gets its time all the same
+		fmt.Fprintln(out, "warning: the agent is silent, so routes and ServiceExports there may keep the status that it last wrote")
+	}
+	fmt.Fprintf(out, "Waiting %s, so that the agent can remove its status from routes and ServiceExports ...\n", cleanupTakes)
+	select {
+	case <-ctx.Done():
+	case <-time.After(cleanupTakes):
+	}
 }
 
 // wasThere refuses a name that no cluster with certificates ever had.

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"pentad.dev/pentad/process"
 )
 
@@ -54,6 +56,8 @@ type Config struct {
 	Imports bool
 	// ServiceEntries says that it may write them as Istio's ServiceEntries.
 	ServiceEntries bool
+	// ImportNamespaces and ServiceEntryNamespaces select the namespaces in which it may write each. Nil selects all.
+	ImportNamespaces, ServiceEntryNamespaces *metav1.LabelSelector
 	// ExternalMetrics says that the agent serves the planned load of TrafficShifts to HorizontalPodAutoscalers.
 	ExternalMetrics bool
 	// Tokens are the files to join with. Those that are empty are left out.
@@ -82,6 +86,11 @@ func (c Config) Validate() error {
 	}
 	for i, s := range c.Servers {
 		errs = append(errs, process.Required(fmt.Sprintf("servers[%d].name", i), s.Name), process.Address(fmt.Sprintf("servers[%d].grpc", i), s.GRPC))
+	}
+	for _, s := range []*metav1.LabelSelector{c.ImportNamespaces, c.ServiceEntryNamespaces} {
+		if _, err := metav1.LabelSelectorAsSelector(s); err != nil {
+			errs = append(errs, fmt.Errorf("namespaceSelector: %w", err))
+		}
 	}
 	if n := len(c.Tokens.Relays); n != 0 && n != relays {
 		errs = append(errs, fmt.Errorf("tokens: %d are for relays: must be %d", n, relays))

@@ -4,7 +4,7 @@
 // It is pure. Everything is built from the API's own types and encoded by one function, so that a name or an address from outside
 // is always a value, and never part of the YAML around it.
 //
-// Everything namespaced is in Namespace. Others may use it too, for example for the credentials of a registry, so [Leave] lists what
+// Everything namespaced is in Namespace. Others may use it too, for example for the credentials of a registry, so [LeaveCluster] lists what
 // Pentad has made there, and not the namespace itself. What the agent has written into other namespaces has its ClusterRole as owner:
 // Kubernetes deletes both.
 //

@@ -41,14 +41,15 @@ func (c Config) objects() ([]runtime.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	objects := c.accounts()
+	// Leave reverses the order. So the agent loses its rights before its limits, and can't create its Secret and its Lease again.
+	objects := slices.Concat(namePolicy(), c.importsPolicy(), []runtime.Object{
+		&corev1.Secret{ObjectMeta: c.named(Agent, Agent), Type: corev1.SecretTypeOpaque}, &coordinationv1.Lease{ObjectMeta: c.named(Agent, Agent)},
+	}, c.accounts())
 	objects = append(objects, c.rights()...)
 	objects = append(objects, c.externalMetricsRights()...)
 	objects = append(objects,
 		&corev1.ConfigMap{ObjectMeta: c.named(Agent, Agent), Data: map[string]string{"agent.yaml": agentFile}},
-		&corev1.ConfigMap{ObjectMeta: c.named(Relay, Relay), Data: relayFiles},
-		&corev1.Secret{ObjectMeta: c.named(Agent, Agent), Type: corev1.SecretTypeOpaque},
-		&coordinationv1.Lease{ObjectMeta: c.named(Agent, Agent)})
+		&corev1.ConfigMap{ObjectMeta: c.named(Relay, Relay), Data: relayFiles})
 	objects = append(objects, c.tokens()...)
 	objects = append(objects, c.services()...)
 	objects = append(objects, c.policies()...)
@@ -56,14 +57,17 @@ func (c Config) objects() ([]runtime.Object, error) {
 	return append(objects, c.agent(agentFile), c.relays(relayFiles)), nil
 }
 
-// Leave returns what `kubectl delete -f -` removes when a cluster has left: each object by its name. CRDs and the namespace stay, with the
+// Leave is LeaveCluster without the admission policy that has the cluster's name. That policy has no effect without the other objects.
+func Leave() ([]byte, error) { return LeaveCluster("") }
+
+// LeaveCluster returns what `kubectl delete -f -` removes when a cluster has left: each object by its name. CRDs and the namespace stay, with the
 // objects of others.
-func Leave() ([]byte, error) {
+func LeaveCluster(name string) ([]byte, error) {
 	var objects []runtime.Object
 	for i := range relays {
 		objects = append(objects, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: dataVolume + "-" + podOf(i), Namespace: Namespace}})
 	}
-	made, err := Config{ExternalMetrics: true, Tokens: Tokens{Agent: "used", Relays: make([]string, relays)}}.objects()
+	made, err := Config{Cluster: name, Imports: name != "", ExternalMetrics: true, Tokens: Tokens{Agent: "used", Relays: make([]string, relays)}}.objects()
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func TestTheManifestsAreAsReviewed(t *testing.T) {
 	joining, importing := example(), example()
 	joining.Tokens = Tokens{Agent: "the agent's token\n", Relays: []string{"the first relay's token\n", "the second relay's token\n"}}
 	importing.Imports, importing.ExternalMetrics = true, true
-	leaving, err := Leave()
+	leaving, err := LeaveCluster(joining.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ func (c Config) accounts() []runtime.Object {
 func (c Config) rights() []runtime.Object {
 	everywhere := c.named(Agent, Agent)
 	everywhere.Namespace = ""
+	own := []string{"get", "update", "create", "patch"} // the last two for the server-side apply that replaces a deleted object
 	account := []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: Agent, Namespace: Namespace}}
 	return []runtime.Object{
 		&rbacv1.ClusterRole{ObjectMeta: everywhere, Rules: c.clusterRules()},
@@ -29,8 +30,8 @@ func (c Config) rights() []runtime.Object {
 			ObjectMeta: everywhere, Subjects: account, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: Agent},
 		},
 		&rbacv1.Role{ObjectMeta: c.named(Agent, Agent), Rules: []rbacv1.PolicyRule{
-			{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, ResourceNames: []string{Agent}, Verbs: []string{"get", "update"}},
-			{APIGroups: []string{""}, Resources: []string{"secrets"}, ResourceNames: []string{Agent}, Verbs: []string{"get", "update"}},
+			{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, ResourceNames: []string{Agent}, Verbs: own},
+			{APIGroups: []string{""}, Resources: []string{"secrets"}, ResourceNames: []string{Agent}, Verbs: own},
 		}},
 		&rbacv1.RoleBinding{
 			ObjectMeta: c.named(Agent, Agent), Subjects: account, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: Agent},
@@ -45,20 +46,23 @@ func (c Config) clusterRules() []rbacv1.PolicyRule {
 	one := func(group string, verbs []string, resource, name string) rbacv1.PolicyRule {
 		return rbacv1.PolicyRule{APIGroups: []string{group}, Resources: []string{resource}, ResourceNames: []string{name}, Verbs: verbs}
 	}
-	read := []string{"get", "list", "watch"}
+	read := []string{"list", "watch"}
 	rules := []rbacv1.PolicyRule{
 		may("", read, "namespaces", "nodes", "services"),
-		may("", []string{"list", "watch"}, "pods"), // for their labels. Kubernetes has no right to metadata alone
+		may("", read, "pods"), // for their labels. Kubernetes has no right to metadata alone
 		may("discovery.k8s.io", read, "endpointslices"),
 		may(multicluster, read, "serviceexports", "serviceimports"),
 		may(multicluster, []string{"patch"}, "serviceexports/status"),
-		may(gatewayAPI, []string{"list", "watch"}, "grpcroutes", "httproutes"),
+		may(gatewayAPI, read, "grpcroutes", "httproutes"),
 		may(gatewayAPI, []string{"patch"}, "grpcroutes/status", "httproutes/status"),
 		may("", []string{"create", "patch"}, "events"),
 		may("authentication.k8s.io", []string{"create"}, "tokenreviews"),
 		// The API server checks the name also for create, because the agent creates by server-side apply.
 		one("", []string{"list", "watch", "create", "patch"}, "configmaps", Authorities),
-		one(rbacv1.GroupName, []string{"list", "watch"}, "clusterroles", Agent),
+		one(rbacv1.GroupName, read, "clusterroles", Agent),
+	}
+	if c.Imports || c.ServiceEntries { // this right makes the policy apply to the agent
+		rules = append(rules, one("admissionregistration.k8s.io", []string{"get"}, "validatingadmissionpolicies", c.importsPolicyName()))
 	}
 	if c.ServiceEntries {
 		rules = append(rules, may("networking.istio.io", []string{"list", "watch", "create", "patch", "delete"}, "serviceentries"))

@@ -10,6 +10,76 @@ metadata:
   name: pentad-system
 spec: {}
 ---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-cluster-name
+spec:
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/managed-by: pentad
+        app.kubernetes.io/part-of: pentad
+    resourceRules:
+    - apiGroups:
+      - '*'
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - '*'
+  validations:
+  - expression: variables.first == "" || variables.second in ["", variables.first]
+    messageExpression: '"this Kubernetes cluster has joined as " + variables.first
+      + " already. To drop the second name, run `pentad cluster leave " + variables.second
+      + "`, and don''t pass its output to kubectl"'
+    reason: Forbidden
+  variables:
+  - expression: oldObject.metadata.?labels[?"app.kubernetes.io/instance"].orValue("")
+    name: first
+  - expression: object.metadata.?labels[?"app.kubernetes.io/instance"].orValue("")
+    name: second
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-cluster-name
+spec:
+  policyName: pentad-cluster-name
+  validationActions:
+  - Deny
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent
+  namespace: pentad-system
+type: Opaque
+---
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent
+  namespace: pentad-system
+spec: {}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -50,7 +120,6 @@ rules:
   - nodes
   - services
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -65,7 +134,6 @@ rules:
   resources:
   - endpointslices
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -74,7 +142,6 @@ rules:
   - serviceexports
   - serviceimports
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -170,6 +237,8 @@ rules:
   verbs:
   - get
   - update
+  - create
+  - patch
 - apiGroups:
   - ""
   resourceNames:
@@ -179,6 +248,8 @@ rules:
   verbs:
   - get
   - update
+  - create
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -294,30 +365,6 @@ metadata:
     app.kubernetes.io/part-of: pentad
   name: pentad-relay
   namespace: pentad-system
----
-apiVersion: v1
-kind: Secret
-metadata:
-  labels:
-    app.kubernetes.io/instance: hz-a-k8s
-    app.kubernetes.io/managed-by: pentad
-    app.kubernetes.io/name: pentad-agent
-    app.kubernetes.io/part-of: pentad
-  name: pentad-agent
-  namespace: pentad-system
-type: Opaque
----
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata:
-  labels:
-    app.kubernetes.io/instance: hz-a-k8s
-    app.kubernetes.io/managed-by: pentad
-    app.kubernetes.io/name: pentad-agent
-    app.kubernetes.io/part-of: pentad
-  name: pentad-agent
-  namespace: pentad-system
-spec: {}
 ---
 apiVersion: v1
 kind: Secret

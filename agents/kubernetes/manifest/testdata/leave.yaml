@@ -64,18 +64,6 @@ metadata:
   name: pentad-agent-join
   namespace: pentad-system
 ---
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata:
-  name: pentad-agent
-  namespace: pentad-system
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: pentad-agent
-  namespace: pentad-system
----
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -131,6 +119,38 @@ kind: ServiceAccount
 metadata:
   name: pentad-agent
   namespace: pentad-system
+---
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  name: pentad-agent
+  namespace: pentad-system
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: pentad-agent
+  namespace: pentad-system
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pentad-imports-hz-a-k8s
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pentad-imports-hz-a-k8s
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pentad-cluster-name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pentad-cluster-name
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

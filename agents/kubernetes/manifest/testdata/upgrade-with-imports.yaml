@@ -10,6 +10,146 @@ metadata:
   name: pentad-system
 spec: {}
 ---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-cluster-name
+spec:
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/managed-by: pentad
+        app.kubernetes.io/part-of: pentad
+    resourceRules:
+    - apiGroups:
+      - '*'
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - '*'
+  validations:
+  - expression: variables.first == "" || variables.second in ["", variables.first]
+    messageExpression: '"this Kubernetes cluster has joined as " + variables.first
+      + " already. To drop the second name, run `pentad cluster leave " + variables.second
+      + "`, and don''t pass its output to kubectl"'
+    reason: Forbidden
+  variables:
+  - expression: oldObject.metadata.?labels[?"app.kubernetes.io/instance"].orValue("")
+    name: first
+  - expression: object.metadata.?labels[?"app.kubernetes.io/instance"].orValue("")
+    name: second
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-cluster-name
+spec:
+  policyName: pentad-cluster-name
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-imports-hz-a-k8s
+spec:
+  matchConditions:
+  - expression: request.userInfo.username == "system:serviceaccount:pentad-system:pentad-agent"
+      && authorizer.group("admissionregistration.k8s.io").resource("validatingadmissionpolicies").name("pentad-imports-hz-a-k8s").check("get").allowed()
+    name: agent
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      - discovery.k8s.io
+      - multicluster.x-k8s.io
+      - networking.istio.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - services
+      - endpointslices
+      - serviceimports
+      - serviceimports/status
+      - serviceentries
+  validations:
+  - expression: variables.versions.all(o, "agent.pentad.dev" in [o.metadata.?annotations[?"pentad.dev/managed-by"].orValue(""),
+      o.metadata.?labels[?"endpointslice.kubernetes.io/managed-by"].orValue("")])
+    message: Pentad's agent may write only its own objects
+    reason: Forbidden
+  - expression: object == null || request.resource.resource != "endpointslices" ||
+      object.metadata.labels["kubernetes.io/service-name"].startsWith("import-")
+    message: Pentad's agent may add endpoints only to the Services of imports
+    reason: Forbidden
+  - expression: object == null || request.resource.resource != "services" || object.metadata.name.startsWith("import-")
+      && (dyn(object).spec.type == "ClusterIP" && !has(dyn(object).spec.externalIPs)
+      || oldObject != null && dyn(object).spec.type == dyn(oldObject).spec.type &&
+      dyn(object).spec.?externalIPs == dyn(oldObject).spec.?externalIPs)
+    message: Pentad's agent may write only Services named import-*, and may not expose
+      them
+    reason: Forbidden
+  - expression: 'object == null || (request.resource.resource == "serviceentries"
+      ? true : true)'
+    message: 'the manifest of Pentad''s agent doesn''t select this namespace: apply
+      the manifest that `pentad cluster upgrade` prints'
+    reason: Forbidden
+  variables:
+  - expression: '[dyn(object), dyn(oldObject)].filter(o, o != null)'
+    name: versions
+  - expression: namespaceObject.metadata.labels
+    name: labels
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-imports-hz-a-k8s
+spec:
+  policyName: pentad-imports-hz-a-k8s
+  validationActions:
+  - Deny
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent
+  namespace: pentad-system
+type: Opaque
+---
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-agent
+  namespace: pentad-system
+spec: {}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -50,7 +190,6 @@ rules:
   - nodes
   - services
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -65,7 +204,6 @@ rules:
   resources:
   - endpointslices
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -74,7 +212,6 @@ rules:
   - serviceexports
   - serviceimports
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -131,6 +268,14 @@ rules:
   verbs:
   - list
   - watch
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - pentad-imports-hz-a-k8s
+  resources:
+  - validatingadmissionpolicies
+  verbs:
+  - get
 - apiGroups:
   - ""
   resources:
@@ -200,6 +345,8 @@ rules:
   verbs:
   - get
   - update
+  - create
+  - patch
 - apiGroups:
   - ""
   resourceNames:
@@ -209,6 +356,8 @@ rules:
   verbs:
   - get
   - update
+  - create
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -380,30 +529,6 @@ metadata:
     app.kubernetes.io/part-of: pentad
   name: pentad-relay
   namespace: pentad-system
----
-apiVersion: v1
-kind: Secret
-metadata:
-  labels:
-    app.kubernetes.io/instance: hz-a-k8s
-    app.kubernetes.io/managed-by: pentad
-    app.kubernetes.io/name: pentad-agent
-    app.kubernetes.io/part-of: pentad
-  name: pentad-agent
-  namespace: pentad-system
-type: Opaque
----
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata:
-  labels:
-    app.kubernetes.io/instance: hz-a-k8s
-    app.kubernetes.io/managed-by: pentad
-    app.kubernetes.io/name: pentad-agent
-    app.kubernetes.io/part-of: pentad
-  name: pentad-agent
-  namespace: pentad-system
-spec: {}
 ---
 apiVersion: v1
 kind: Service

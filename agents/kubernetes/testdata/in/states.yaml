@@ -37,7 +37,7 @@ kind: EndpointSlice
 metadata: {name: orders-b, namespace: shop, labels: {kubernetes.io/service-name: orders}}
 addressType: IPv4
 ports: [{name: web, port: 8080}]
-endpoints: [{addresses: [10.1.0.6], conditions: {ready: false, terminating: true}}]
+endpoints: [{addresses: [10.1.0.6], conditions: {ready: false, serving: false, terminating: true}}]
 ---
 # An endpoint may be in two slices while Kubernetes moves it: the estate unites them by address.
 apiVersion: discovery.k8s.io/v1

@@ -3,6 +3,8 @@ import:
     annotations:
       contact: shop@example.com
       multicluster.kubernetes.io/derived-service: import-orders-f8835a41
+      pentad.dev/exported-annotations: contact
+      pentad.dev/exported-labels: team
       pentad.dev/managed-by: agent.pentad.dev
     labels:
       team: shop
@@ -52,7 +54,7 @@ services:
     uid: uid-2
   spec:
     clusterIP: None
-    internalTrafficPolicy: Local
+    internalTrafficPolicy: Cluster
     ipFamilyPolicy: PreferDualStack
     ports:
     - appProtocol: postgres
@@ -60,6 +62,7 @@ services:
       protocol: TCP
       targetPort: 5432
     sessionAffinity: None
+    trafficDistribution: PreferClose
     type: ClusterIP
   status:
     loadBalancer: {}
