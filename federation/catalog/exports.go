@@ -10,6 +10,8 @@ import (
 // Export is what one source of a cluster says of a service, whether the catalog uses it or not. It is immutable and shared.
 type Export struct {
 	Cluster, Source string
+	// Native is the service's name in the registry that the source reads. It is empty for other sources.
+	Native string
 	// Silent says that nothing is heard of the cluster.
 	Silent bool
 	// Created is when the export began, as it counts: the oldest one decides. Zero: the cluster doesn't say.
@@ -39,6 +41,7 @@ func (c *Catalog) Exports(service string) []Export {
 		one := Export{
 			Cluster: con.source.cluster.name, Source: con.source.name, Silent: con.source.cluster.silent, Ports: con.service.message.GetPorts(),
 			ambiguous: con.source.cluster.ambiguous,
+			Native:    con.service.message.GetDetails().GetNativeName(),
 		}
 		created := con.service.message.GetCreatedUnixMs()
 		if cluster := c.intent.clusters[one.Cluster].message; cluster != nil {

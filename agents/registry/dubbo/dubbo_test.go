@@ -122,6 +122,8 @@ func TestEveryEntryIsReadAsItWasWritten(t *testing.T) {
 			Origin:   append(rapid.SliceOfN(rapid.StringMatching(`[a-z.]+/[a-z]+/[a-z]+`), 0, 3).Draw(t, "origin"), "us/east/old"),
 			Metadata: rapid.MapOfN(rapid.String(), rapid.String(), 1, 4).Draw(t, "metadata"),
 		}}
+		settings := rapid.MapOf(rapid.StringMatching(`[a-c.]{1,4}`), rapid.StringMatching(`[a-c,:=%+?/ 好]{1,6}`)).Draw(t, "settings")
+		want.Dubbo = parameters(settings).takeSettings(name, "tri", part.Draw(t, "path"))
 		text, err := FormatProvider("tri", want)
 		if err != nil {
 			t.Fatal(err)

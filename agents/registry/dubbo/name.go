@@ -1,4 +1,4 @@
-// Package dubbo translates between Dubbo's entries in a registry and instances. It is pure. The adapters for Redis and ZooKeeper use it.
+// Package dubbo translates between Dubbo's entries in a registry and instances. It is pure. The adapters for Nacos, Redis and ZooKeeper use it.
 package dubbo
 
 import (

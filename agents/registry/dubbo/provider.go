@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -38,7 +39,7 @@ type Provider struct {
 	Static bool
 	// Started is the provider's start in milliseconds since 1970, or 0.
 	Started int64
-	// Instance has the URL's parameters as metadata. If Pentad wrote the URL, it has the metadata that Pentad wrote.
+	// Instance has the URL's parameters as metadata, without secrets. If Pentad wrote the URL, it has the metadata that Pentad wrote.
 	Instance registry.Instance
 }
 
@@ -58,7 +59,7 @@ func ParseProvider(text string) (Provider, error) {
 		}
 	}
 	p := Provider{
-		Name:     Name{Group: params.get("group"), Interface: cmp.Or(params["interface"], path), Version: params.get("version")},
+		Name:     params.name(path),
 		Protocol: protocol,
 		Static:   !params.flag("dynamic", true),
 	}
@@ -82,6 +83,10 @@ func ParseProvider(text string) (Provider, error) {
 	if origin := p.Instance.Origin; len(origin) > 0 {
 		p.Instance.ID += "@" + origin[len(origin)-1] // another program may have registered the same address
 	}
+	if login, _, ok := strings.Cut(address, "@"); ok {
+		params["password"] = login
+	}
+	p.Instance.Dubbo = params.takeSettings(p.Name, protocol, path)
 	if p.Instance.Metadata = params; len(p.Instance.Origin) > 0 {
 		p.Instance.Metadata = params.labels()
 	}
@@ -99,11 +104,39 @@ func FormatProvider(protocol string, entry registry.Entry) (string, error) {
 		return "", fmt.Errorf("a URL of Dubbo can't hold the name %.300q with the host %.100q: map the service to another name in spec.names.exceptions",
 			entry.Service, entry.Host)
 	}
-	params := parameters{
+	params, err := parametersOf(protocol, name, entry.Instance)
+	if err != nil {
+		return "", err
+	}
+	if len(entry.Origin) > 0 {
+		params[registry.OriginKey] = url.QueryEscape(entry.Origin.String())
+	}
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(params)) {
+		switch value := params[key]; {
+		case strings.ContainsAny(value, "&#"), strings.ContainsFunc(value, unicode.IsControl), key == pathKey && !plain(value):
+			return "", fmt.Errorf("a URL of Dubbo can't hold the value of the provider's %.100q: remove special characters such as & and # from it", key)
+		case key != protocolKey && key != pathKey:
+			pairs = append(pairs, key+"="+value)
+		}
+	}
+	text := protocol + "://" + net.JoinHostPort(entry.Host, strconv.Itoa(entry.Port)) + "/" + params[pathKey] + "?" + strings.Join(pairs, "&")
+	if len(text) > MaxURL {
+		return "", fmt.Errorf("the URL for %s would have %d bytes, but at most %d are allowed: give the instance fewer labels", entry.Service, len(text), MaxURL)
+	}
+	return text, nil
+}
+
+// parametersOf returns all that consumers need to know about an entry, apart from its address.
+func parametersOf(protocol string, name Name, entry registry.Instance) (parameters, error) {
+	params, err := copySettings(entry.Dubbo, protocol, name)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(params, parameters{
 		"category": "providers", "side": "provider", "dynamic": "false",
 		"interface": name.Interface, "group": name.Group, "version": name.Version,
-		registry.OriginKey: url.QueryEscape(entry.Origin.String()),
-	}
+	})
 	maps.DeleteFunc(params, func(_, value string) bool { return value == "" })
 	if entry.Weight > 0 {
 		params["weight"] = strconv.FormatUint(uint64(min(entry.Weight, 1<<31-1)), 10) // Java's int
@@ -117,15 +150,7 @@ func FormatProvider(protocol string, entry registry.Entry) (string, error) {
 	for key, value := range entry.Metadata {
 		params[labelPrefix+url.QueryEscape(key)] = url.QueryEscape(value)
 	}
-	var pairs []string
-	for _, key := range slices.Sorted(maps.Keys(params)) {
-		pairs = append(pairs, key+"="+params[key])
-	}
-	text := protocol + "://" + net.JoinHostPort(entry.Host, strconv.Itoa(entry.Port)) + "/" + name.Interface + "?" + strings.Join(pairs, "&")
-	if len(text) > MaxURL {
-		return "", fmt.Errorf("the URL for %s would have %d bytes, but at most %d are allowed: give the instance fewer labels", entry.Service, len(text), MaxURL)
-	}
-	return text, nil
+	return params, nil
 }
 
 // Stored returns an entry as a reader of its URL finds it.
@@ -147,6 +172,10 @@ func (p parameters) get(key string) string {
 		return value
 	}
 	return p["default."+key]
+}
+
+func (p parameters) name(path string) Name {
+	return Name{Group: p.get("group"), Interface: cmp.Or(p["interface"], path), Version: p.get("version")}
 }
 
 func (p parameters) flag(key string, otherwise bool) bool {

@@ -155,7 +155,7 @@ func (c *core) take(u mirror.Update) {
 	for name, s := range u.Services {
 		native := ""
 		if s != nil && (registry.Match(c.export.Services, name) || c.cfg.Broken.has(BreakSelection)) {
-			native = c.names.Native(name, s.Details.GetNativeName())
+			native = c.names.Native(name, keptName(c.cfg.Spec, s))
 		}
 		if delete(c.others, name); s != nil && native == "" {
 			c.others[name] = struct{}{}

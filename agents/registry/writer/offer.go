@@ -44,6 +44,8 @@ type offer struct {
 	bound bool
 	// problem says why the service or some of its endpoints are left out.
 	problem string
+	// refusal says why a provider of Dubbo is left out. It fails the export.
+	refusal error
 }
 
 // wanted is an entry that the registry should have, in the form for Put and in the form that Own returns.
@@ -70,7 +72,7 @@ func (c *core) offerOf(cat *catalog.Catalog, name, native string) (o offer) {
 			o.known[netip.AddrPortFrom(e.Address, e.Port)] = true
 		}
 	}
-	var origins map[located]registry.Origin
+	var origins map[located]provenance
 	origins, o.imported = c.origins(cat.Exports(name))
 	nearest := tiers.Nearest(c.cfg.From.Tiers(s, port))
 	if nearest == nil {
@@ -81,22 +83,31 @@ func (c *core) offerOf(cat *catalog.Catalog, name, native string) (o offer) {
 	for _, cluster := range nearest.Clusters {
 		for _, e := range cluster.Endpoints {
 			at := netip.AddrPortFrom(e.Address, e.Port)
-			origin, ok := origins[located{cluster.Name, at}]
+			from, ok := origins[located{cluster.Name, at}]
 			if !ok || o.imported[at] {
 				continue
 			}
 			entry := registry.Entry{Service: native, Instance: registry.Instance{
 				Host: e.Address.String(), Port: int(e.Port), State: e.State, Weight: weight(cluster, e),
-				Metadata: maps.Clone(e.Details.GetLabels()), Aliases: s.Details.GetAliases(), Origin: origin,
+				Metadata: maps.Clone(e.Details.GetLabels()), Aliases: s.Details.GetAliases(), Origin: from.origin,
 			}}
+			if servesDubbo(c.cfg.Spec, native) {
+				if entry.Dubbo = from.dubbo; from.dubbo == "" && from.provider {
+					o.problem = cmp.Or(o.problem, fmt.Sprintf("the endpoint %s of %s is written without the provider's settings, so consumers may repeat calls: "+
+						"import it by interface, in an estate of level 5", at, name))
+				}
+			}
 			stored, err := c.layout.stored(entry)
-			if len(origin) > model.MaxOrigin {
-				err = fmt.Errorf("its origin would have %d steps, but may have %d", len(origin), model.MaxOrigin)
+			if len(from.origin) > model.MaxOrigin {
+				err = fmt.Errorf("its origin would have %d steps, but may have %d", len(from.origin), model.MaxOrigin)
 			}
 			// A layout without states gets only the endpoints that should take calls. If none is ready, these are the unhealthy ones.
 			takesCalls := e.State == ready || e.State == unhealthy && !anyReady
 			if err != nil {
-				o.problem = cmp.Or(o.problem, fmt.Sprintf("the endpoint %s of %s is left out: %v", at, name, err))
+				err = fmt.Errorf("the endpoint %s of %s is left out: %w", at, name, err)
+				if o.problem = cmp.Or(o.problem, err.Error()); entry.Dubbo != "" {
+					o.refusal = cmp.Or(o.refusal, err)
+				}
 			} else if takesCalls || stored.State != ready {
 				o.wanted[at] = wanted{entry, stored}
 			}
@@ -111,12 +122,21 @@ type located struct {
 	address netip.AddrPort
 }
 
-// origins returns the origin of the entry for each endpoint, and the endpoints that came from this registry.
-func (c *core) origins(exports []catalog.Export) (map[located]registry.Origin, map[netip.AddrPort]bool) {
-	origins, imported := map[located]registry.Origin{}, map[netip.AddrPort]bool{}
+// provenance is what an entry takes from the source of its endpoint.
+type provenance struct {
+	origin registry.Origin
+	// dubbo has the settings of a provider of Dubbo. provider says that the source is a Registry with a port for Dubbo.
+	dubbo    string
+	provider bool
+}
+
+// origins returns the provenance of the entry for each endpoint, and the endpoints that came from this registry.
+func (c *core) origins(exports []catalog.Export) (map[located]provenance, map[netip.AddrPort]bool) {
+	origins, imported := map[located]provenance{}, map[netip.AddrPort]bool{}
 	for _, export := range exports {
 		echo := export.Source == c.cfg.Name && !c.cfg.Broken.has(BreakEcho)
 		ours := []string{step(c.cfg.Estate, export.Cluster, export.Source), c.self}
+		provider := export.Native != "" && slices.ContainsFunc(export.Ports, func(p *modelpb.Port) bool { return p.GetAppProtocol() == "dubbo" })
 		for _, slice := range export.Slices {
 			origin := slices.Concat(slice.Origin(), ours)
 			if c.cfg.Broken.has(BreakOrigin) {
@@ -127,9 +147,14 @@ func (c *core) origins(exports []catalog.Export) (map[located]registry.Origin, m
 					at := located{export.Cluster, netip.AddrPortFrom(e.Address, port)}
 					if echo {
 						imported[at.address] = true
-					} else if other, ok := origins[at]; !ok || len(origin) < len(other) {
-						origins[at] = origin
+						continue
 					}
+					from, ok := origins[at]
+					if !ok || len(origin) < len(from.origin) {
+						from.origin = origin
+					}
+					from.dubbo, from.provider = cmp.Or(from.dubbo, slice.Dubbo()), from.provider || provider
+					origins[at] = from
 				}
 			}
 		}
@@ -166,5 +191,5 @@ func address(in registry.Instance) netip.AddrPort {
 
 // same reports whether two stored entries with one address say the same.
 func same(a, b registry.Entry) bool {
-	return a.State == b.State && a.Weight == b.Weight && maps.Equal(a.Metadata, b.Metadata) && slices.Equal(a.Origin, b.Origin)
+	return a.State == b.State && a.Weight == b.Weight && a.Dubbo == b.Dubbo && maps.Equal(a.Metadata, b.Metadata) && slices.Equal(a.Origin, b.Origin)
 }

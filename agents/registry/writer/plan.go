@@ -78,6 +78,9 @@ func (c *core) replan(now time.Time, cat *catalog.Catalog, s *service) {
 	c.promised -= s.added
 	replanAt, refusals := s.replanAt, s.refusals
 	s.plan, s.refusals = plan{problem: o.problem}, nil
+	if o.refusal != nil {
+		s.refuse(netip.AddrPort{}, o.refusal)
+	}
 	delete(c.held, s)
 	delete(c.crowded, s)
 	maps.DeleteFunc(s.notBefore, func(_ netip.AddrPort, at time.Time) bool { return !at.After(now) })

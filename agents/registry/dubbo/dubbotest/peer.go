@@ -16,6 +16,7 @@ import (
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/conformance"
+	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -23,7 +24,9 @@ import (
 const (
 	// Registered is the name that its provider registers, and Called is the name that its consumer looks up.
 	Registered, Called = "eu/shop.Peer$Greeter:1.0", "eu/shop.Peer$Greeter:2.0"
-	host, port         = "192.0.2.10", 20880
+	// Payments and Vault are the names that the command bank registers. Vault has the port after that of Provider.
+	Payments, Vault = "eu/shop.Peer$Payments:1.0", "shop.Peer$Vault"
+	host, port      = "192.0.2.10", 20880
 )
 
 // Provider returns the address of a Peer's provider.
@@ -140,4 +143,32 @@ func (p *Peer) CheckInterfaces(scene *conformance.Scene) {
 	p.Want("call", greeting)
 	sink.Export(Called)
 	p.Want("call", nobody)
+}
+
+// CheckBridge checks, after the command bank, that a consumer calls an exported provider as it would call the original. The scene from reads
+// the Peer's registry, and url names the registry of the scene to.
+func (p *Peer) CheckBridge(from, to *conformance.Scene, url string) {
+	p.t.Helper()
+	from.Spec.Import.Labels = []string{"token"}
+	from.Start()
+	from.Eventually(func() error {
+		if got := from.Feed.Services(); len(got) != 2 {
+			return fmt.Errorf("got the services %v, want two", got)
+		}
+		return nil
+	})
+	records, _ := from.Feed.Last(p.t.Context())
+	for _, r := range records {
+		if strings.Contains(string(r.Value), "s3cret") {
+			p.t.Errorf("the record %s has the token", r.Key)
+		}
+	}
+	sink := to.NewSink("out")
+	sink.Catalog.Apply("a1-vm/in", feed.Batch{Records: records})
+	sink.Start()
+	p.Want("pay "+url, "paid in run 1.")
+	p.Want("pay "+url, "paid in run 2.")
+	if got := sink.WantState(modelpb.RegistryState_REGISTRY_STATE_FAILED); got.Entries != 1 || !strings.Contains(got.Report().GetError(), `"token"`) {
+		p.t.Errorf("got the status %+v, want one entry, and a refusal that names the token", got)
+	}
 }

@@ -76,8 +76,10 @@ func (c *Catalog) Apply(id feed.ID, b feed.Batch) {
 
 // Service is what a source says about a service with the port http.
 type Service struct {
-	Name, Native string
-	Origin       []string
+	Name, Native    string
+	Origin, Aliases []string
+	// AppProtocol belongs to the port, and Dubbo to the slice.
+	AppProtocol, Dubbo string
 	// Without endpoints, the source withdraws the service.
 	Endpoints []*modelpb.Endpoint
 }
@@ -98,9 +100,10 @@ func (c *Catalog) Export(from string, services ...Service) {
 		service, slice := &feed.Record{Kind: model.KindService, Key: s.Name}, &feed.Record{Kind: model.KindEndpointSlice, Key: model.SliceKey(s.Name, "0")}
 		if len(s.Endpoints) > 0 {
 			service.Value = c.encode(&modelpb.Service{
-				Name: s.Name, Ports: []*modelpb.Port{{Name: "http", Number: 80}}, Details: &modelpb.ServiceDetails{NativeName: s.Native},
+				Name: s.Name, Ports: []*modelpb.Port{{Name: "http", Number: 80, AppProtocol: s.AppProtocol}},
+				Details: &modelpb.ServiceDetails{NativeName: s.Native, Aliases: s.Aliases},
 			})
-			slice.Value = c.encode(&modelpb.EndpointSlice{Service: s.Name, PortNames: []string{"http"}, Endpoints: s.Endpoints, Origin: s.Origin})
+			slice.Value = c.encode(&modelpb.EndpointSlice{Service: s.Name, PortNames: []string{"http"}, Endpoints: s.Endpoints, Origin: s.Origin, Dubbo: s.Dubbo})
 		}
 		b.Records = append(b.Records, service, slice)
 	}

@@ -5,6 +5,7 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
@@ -27,6 +28,9 @@ import org.springframework.cloud.zookeeper.discovery.ZookeeperInstance;
  * <pre>
  * provide         serves the versions 1.0 and 2.0 of Greeter, but registers only 1.0
  * call            calls version 2.0 at a provider from the registry
+ * bank MODE TYPE  serves Payments, which takes 1.5 s and has its own path, and at a second port Vault, which has a token.
+ *                 MODE is the register-mode, and TYPE the metadata-type
+ * pay URL         calls Payments without settings of its own, at a provider from the registry at URL
  * stop            shuts the provider down
  * register NAME   registers an instance of Spring Cloud
  * find NAME       lists the instances of Spring Cloud
@@ -37,11 +41,20 @@ public class Peer {
     String greet();
   }
 
+  public interface Payments {
+    String pay() throws InterruptedException;
+  }
+
+  public interface Vault {
+    String open();
+  }
+
   private final String registry;
   private final String host;
   private final int port;
   private DubboBootstrap provider;
   private Greeter consumer;
+  private Payments payer;
   private ServiceDiscovery<ZookeeperInstance> discovery;
 
   private Peer(String[] args) {
@@ -68,6 +81,10 @@ public class Peer {
   private String run(String[] words) throws Exception {
     switch (words[0]) {
       case "provide" -> provide();
+      case "bank" -> bank(words[1], words[2]);
+      case "pay" -> {
+        return payer(words[1]).pay();
+      }
       case "stop" -> provider.destroy();
       case "register" -> discovery().registerService(ServiceInstance.<ZookeeperInstance>builder().name(words[1]).address(host).port(port)
           .payload(new ZookeeperInstance("a", words[1], Map.of("instance_status", "OUT_OF_SERVICE"))).build());
@@ -82,12 +99,11 @@ public class Peer {
     return "ok";
   }
 
-  private DubboBootstrap bootstrap(String name) {
-    ApplicationConfig application = new ApplicationConfig(name);
+  private DubboBootstrap bootstrap(ApplicationConfig application, String registry) {
     application.setQosEnable(false);
     application.setEnableFileCache(false);
     RegistryConfig config = new RegistryConfig(registry);
-    if (registry.startsWith("redis")) { // Dubbo's module for Redis knows only interfaces
+    if (!registry.startsWith("zookeeper")) { // the other registries are tested only by interface
       application.setRegisterMode("interface");
       config.setUseAsConfigCenter(false);
       config.setUseAsMetadataCenter(false);
@@ -96,7 +112,7 @@ public class Peer {
   }
 
   private void provide() {
-    provider = bootstrap("shop");
+    provider = bootstrap(new ApplicationConfig("shop"), registry);
     for (ProtocolConfig protocol : List.of(new ProtocolConfig("dubbo", port), new ProtocolConfig("tri", port + 1))) {
       protocol.setHost(host);
       provider.protocol(protocol);
@@ -114,16 +130,60 @@ public class Peer {
     provider.start();
   }
 
+  private void bank(String registerMode, String metadataType) {
+    ApplicationConfig application = new ApplicationConfig("bank");
+    application.setRegisterMode(registerMode);
+    application.setMetadataType(metadataType);
+    provider = bootstrap(application, registry);
+    AtomicInteger runs = new AtomicInteger();
+    ServiceConfig<Payments> payments = serviceAt(port, Payments.class, () -> {
+      int run = runs.incrementAndGet();
+      Thread.sleep(1500);
+      return "paid in run " + run + ".";
+    });
+    payments.setRetries(0);
+    payments.setTimeout(30_000);
+    payments.setPath("bank/payments");
+    payments.setGroup("eu");
+    payments.setVersion("1.0");
+    ServiceConfig<Vault> vault = serviceAt(port + 1, Vault.class, () -> "open");
+    vault.setToken("s3cret");
+    provider.service(payments).service(vault).start();
+  }
+
+  private <T> ServiceConfig<T> serviceAt(int port, Class<T> type, T implementation) {
+    ProtocolConfig protocol = new ProtocolConfig("dubbo", port);
+    protocol.setId("port" + port);
+    protocol.setHost(host);
+    provider.protocol(protocol);
+    ServiceConfig<T> service = new ServiceConfig<>();
+    service.setInterface(type);
+    service.setRef(implementation);
+    service.setProtocol(protocol);
+    return service;
+  }
+
+  private Payments payer(String registry) {
+    if (payer == null) {
+      payer = refer("payer", registry, Payments.class, "1.0", null);
+    }
+    return payer;
+  }
+
+  private <T> T refer(String application, String registry, Class<T> type, String version, Integer timeout) {
+    ReferenceConfig<T> reference = new ReferenceConfig<>();
+    reference.setInterface(type);
+    reference.setGroup("eu");
+    reference.setVersion(version);
+    reference.setCheck(false);
+    reference.setTimeout(timeout);
+    bootstrap(new ApplicationConfig(application), registry).reference(reference).start();
+    return reference.get();
+  }
+
   private Greeter consumer() {
     if (consumer == null) {
-      ReferenceConfig<Greeter> reference = new ReferenceConfig<>();
-      reference.setInterface(Greeter.class);
-      reference.setGroup("eu");
-      reference.setVersion("2.0");
-      reference.setCheck(false);
-      reference.setTimeout(30_000);
-      bootstrap("caller").reference(reference).start();
-      consumer = reference.get();
+      consumer = refer("caller", registry, Greeter.class, "2.0", 30_000);
     }
     return consumer;
   }

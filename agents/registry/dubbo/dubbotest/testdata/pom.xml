@@ -29,6 +29,11 @@
         <exclusion><groupId>org.apache.dubbo</groupId><artifactId>*</artifactId></exclusion>
       </exclusions>
     </dependency>
+    <dependency>
+      <groupId>com.alibaba.nacos</groupId>
+      <artifactId>nacos-client</artifactId>
+      <version>2.4.3</version>
+    </dependency>
     <dependency> <!-- only for the class of its payload -->
       <groupId>org.springframework.cloud</groupId>
       <artifactId>spring-cloud-zookeeper-discovery</artifactId>
