@@ -37,10 +37,10 @@ func adapter(f faults) registry.Adapter {
 			settings := conn.Spec.ZooKeeper.WithDefaults()
 			switch settings.Layout {
 			case v1alpha1.ZooKeeperDubboApplications:
-				c.layout = dubboApplications(settings)
+				c.layout = &dubboApplications{applications{settings.ServicesRoot}, settings.DubboRoot, settings.Protocol}
 				return c, nil
 			case v1alpha1.ZooKeeperSpringCloud:
-				l := springCloud(settings)
+				l := &applications{settings.ServicesRoot}
 				c.layout = l
 				return &springWriter{client: c, applications: l}, nil
 			default:

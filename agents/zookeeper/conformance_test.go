@@ -4,6 +4,7 @@ package zookeeper
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -47,6 +48,8 @@ func TestOwnFaults(t *testing.T) {
 		run    func(*testing.T, *server)
 	}{
 		{"a provider that registers both ways is one endpoint", v1alpha1.ZooKeeperDubboApplications, checkBothWays},
+		{"a wrong layout or root says what is there", v1alpha1.ZooKeeperSpringCloud, checkMisplaced},
+		{"an interface has its own port", v1alpha1.ZooKeeperDubboApplications, checkTwoPorts},
 		{"an unreadable instance stays", v1alpha1.ZooKeeperSpringCloud, checkUnreadableInstance},
 		{"the right to read is lost", v1alpha1.ZooKeeperDubboInterfaces, checkLostRight},
 		{"entries outlive their session", v1alpha1.ZooKeeperDubboInterfaces, checkPersistence},
@@ -86,6 +89,10 @@ func checkLostLeader(t *testing.T) {
 	follower.Deregister(t, orders, scene.Instances(1, 2, 3)...)
 	scene.Want(orders)
 	scene.WantNoProblem()
+
+	// The last server has no quorum, so its copy may be old.
+	other.kill()
+	scene.WantLost()
 }
 
 // reading registers the instances 1 to 3 in each service, and returns a scene whose feed has them.
@@ -135,6 +142,58 @@ func checkBothWays(t *testing.T, s *server) {
 	if got := scene.Feed.Services(); len(got) != 1 {
 		t.Errorf("got the services %v, want only the application", got)
 	}
+}
+
+func checkMisplaced(t *testing.T, s *server) {
+	scene := conformance.NewScene(t, Adapter(), s)
+	s.put(t, "/prod/apps/web/1", s.record("web", scene.Instance(1)))
+	scene.Spec.ZooKeeper.ServicesRoot = "/apps"
+	scene.Start()
+	wantProblem(scene, "{layout: SpringCloud, servicesRoot: /prod/apps}")
+	scene.Stop()
+	scene.Spec.ZooKeeper = &v1alpha1.ZooKeeperRegistry{Layout: v1alpha1.ZooKeeperDubboApplications, ServicesRoot: "/prod/apps"}
+	scene.Start()
+	if !waitFor(func() bool {
+		return strings.Contains(scene.Reader.Status().Mismatch, "{layout: SpringCloud, servicesRoot: /prod/apps}")
+	}) {
+		t.Errorf("got %+v, want the right layout", scene.Reader.Status())
+	}
+}
+
+func checkTwoPorts(t *testing.T, s *server) {
+	scene := conformance.NewScene(t, Adapter(), s)
+	first, second := scene.Instance(1), scene.Instance(1)
+	second.Port++
+	provide := func(name string, at registry.Instance) {
+		s.put(t, "/dubbo/"+name+"/providers/"+url.QueryEscape("dubbo://"+conformance.Address(at)+"/"+name+"?application=bank"), "")
+	}
+	s.put(t, "/dubbo/mapping/Loans", "bank")
+	s.put(t, "/dubbo/mapping/Cards", "bank")
+	s.put(t, "/services/bank/1", strings.Replace(s.record("bank", first), `"port":50051`, fmt.Sprint(`"port":`, second.Port), 1))
+	scene.Start()
+	scene.Want("bank", first)
+	wantAliases(scene, "bank")
+	if got := scene.Reader.Status().Examples; !strings.Contains(fmt.Sprint(got), "metadata-type=remote") {
+		t.Errorf("got %q, want the advice for unknown ports", got)
+	}
+
+	provide("Loans", first)
+	provide("Cards", second)
+	scene.Want("Loans", first)
+	scene.Want("Cards", second)
+	wantAliases(scene, "bank")
+	client, err := Adapter().Open(scene.Connection())
+	must(t, err)
+	defer client.Close()
+	if got, err := client.Read(t.Context(), "Cards"); err != nil || len(got) != 1 || got[0].Port != second.Port {
+		t.Errorf("got %+v and %v, want the second port", got, err)
+	}
+
+	// These are the URLs of two instances on one host, each with one port.
+	provide("Loans", second)
+	provide("Cards", first)
+	wantAliases(scene, "bank", "Cards", "Loans")
+	scene.Want("Cards")
 }
 
 func checkUnreadableInstance(t *testing.T, s *server) {

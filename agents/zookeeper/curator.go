@@ -74,18 +74,19 @@ func decodeCurator(id string, data []byte) (instance registry.Instance, ofDubbo 
 }
 
 // decodeDubbo reads an application's instance of Dubbo 3. It returns false for the instance of another framework.
-func decodeDubbo(id string, data []byte, protocol string) (registry.Instance, bool) {
+func decodeDubbo(id string, data []byte, protocol string) (m member, _ bool) {
 	instance, ofDubbo, err := decodeCurator(id, data)
 	if err == nil && !ofDubbo && !dubbo.IsApplication(instance.Metadata) {
-		return registry.Instance{}, false
+		return member{}, false
 	}
 	if err == nil {
-		instance, err = dubbo.Application(instance, protocol)
+		m.unlistedPort = ofDubbo && dubbo.HasUnlistedPort(instance)
+		m.Instance, err = dubbo.Application(instance, protocol)
 	}
 	if err != nil {
-		return registry.Instance{ID: id, Err: err}, true
+		return member{Instance: registry.Instance{ID: id, Err: err}}, true
 	}
-	return instance, true
+	return m, true
 }
 
 // decodeSpring reads an instance of Spring Cloud, or of Curator alone. It returns false for an instance of Dubbo.

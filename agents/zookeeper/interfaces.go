@@ -49,7 +49,7 @@ func (l *interfaces) follow(w *watch) {
 		}
 		return nil
 	}
-	root := &role{root: true, onMissing: missing}
+	root := &role{root: true, onMissing: w.missingRoot}
 	if l.faults.missingIsEmpty.Active() {
 		root.awaited, root.onMissing = true, func(string) error { return nil }
 	}

@@ -19,8 +19,7 @@ func TestRealDubboAndCurator(t *testing.T) {
 		return
 	}
 	s := startServer(t, v1alpha1.ZooKeeperDubboInterfaces)
-	// Dubbo gives the rights to its nodes only to their creator, so it logs in as the same user.
-	peer := dubbotest.Start(t, fmt.Sprintf("zookeeper://%s:%s@%s", testUser, testPassword, s.address))
+	peer := dubbotest.Start(t, s.url())
 	peer.Do("provide")
 	peer.Do("register billing")
 	byInterface := conformance.NewScene(t, Adapter(), s)
@@ -52,4 +51,36 @@ func TestRealDubboAndCurator(t *testing.T) {
 	peer.Do("stop")
 	byInterface.Want(dubbotest.Registered)
 	byApplication.Want("shop")
+}
+
+// url has the agent's login, because Dubbo gives the rights to its nodes only to their creator.
+func (s *server) url() string {
+	return fmt.Sprintf("zookeeper://%s:%s@%s", testUser, testPassword, s.address)
+}
+
+func TestRealDubboKeepsItsSettingsAndPorts(t *testing.T) {
+	suite.Need(t, dubbotest.Missing())
+	if !dubbotest.Isolated(t) {
+		return
+	}
+	s, other := startServer(t, v1alpha1.ZooKeeperDubboInterfaces), startServer(t, v1alpha1.ZooKeeperDubboInterfaces)
+	peer := dubbotest.Start(t, s.url())
+	peer.Do("bank all local")
+	peer.CheckBridge(conformance.NewScene(t, Adapter(), s), conformance.NewScene(t, Adapter(), other), other.url())
+
+	s.layout = v1alpha1.ZooKeeperDubboApplications
+	scene, second := conformance.NewScene(t, Adapter(), s), dubbotest.Provider()
+	second.Port++
+	scene.Start()
+	wantOwnPorts := func() {
+		scene.Want(dubbotest.Payments, dubbotest.Provider())
+		scene.Want(dubbotest.Vault, second)
+		wantAliases(scene, "bank")
+		peer.Do("stop")
+		scene.Want(dubbotest.Payments)
+		scene.Want(dubbotest.Vault)
+	}
+	wantOwnPorts()
+	peer.Do("bank instance remote")
+	wantOwnPorts()
 }

@@ -18,8 +18,8 @@ import (
 const (
 	// checkEvery is the time between two reads of all nodes. A watch stays silent after its user has lost the right to read (rule 10).
 	checkEvery = time.Minute
-	// depth is the number of levels in the deepest layout: root, application and instance.
-	depth = 3
+	// depth is the number of levels in the deepest layout: root, application, instance and revision.
+	depth = 4
 )
 
 // role says what a layout does with one kind of node.
@@ -33,6 +33,8 @@ type role struct {
 	awaited bool
 	// root says that the watch ends if the user may not read the node.
 	root bool
+	// optional says that it is no problem if the user may not read the node.
+	optional bool
 }
 
 // node is a node that a watch follows.
@@ -71,6 +73,8 @@ type watch struct {
 	// problems has an error for each node whose instances are unknown. reported is the text of the last report about them.
 	problems map[string]error
 	reported string
+	// afterRound may be nil.
+	afterRound func()
 }
 
 // changes is the part of registry.Observer that layouts use.
@@ -138,6 +142,10 @@ func (c *client) run(w *watch, out registry.Observer) error {
 				return context.Cause(w.session.ctx)
 			case <-w.fired.wake:
 			case <-check.C:
+				// A server answers reads and pings from its own copy. Only a sync shows that it still follows a leader.
+				if err := w.session.sync(); err != nil {
+					return err
+				}
 				if !c.faults.trustWatches.Active() {
 					unchecked = slices.Collect(maps.Keys(w.nodes))
 				}
@@ -200,6 +208,9 @@ func (w *watch) round() error {
 			}
 		}
 	}
+	if w.afterRound != nil {
+		w.afterRound()
+	}
 	return nil
 }
 
@@ -210,6 +221,7 @@ func (w *watch) apply(path string, c content) error {
 	switch {
 	case c.version == refused && r.root:
 		return c.err
+	case c.version == refused && r.optional:
 	case c.version == refused:
 		w.problems[path] = c.err
 	case c.version == absent:
