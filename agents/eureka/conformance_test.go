@@ -5,7 +5,9 @@ package eureka
 import (
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,6 +22,7 @@ import (
 func TestConformance(t *testing.T) {
 	s := start(t)
 	t.Run("both paths and both ports", s.checkPathsAndPorts)
+	t.Run("VIPs", s.checkVIPs)
 	t.Run("a wrong path", s.checkWrongPath)
 	t.Run("the state of an entry", s.checkEntryStates)
 	t.Run("an entry that the server has lost", func(t *testing.T) {
@@ -154,4 +157,56 @@ func (s *server) checkMissedExchange(t *testing.T) {
 	if r.restart(); has(old) || !has(next) {
 		t.Errorf("got %v, want only the new instance", r.seen.of)
 	}
+}
+
+// checkVIPs registers instances with one ID in three applications, as old clients on one host do.
+func (s *server) checkVIPs(t *testing.T) {
+	scene := conformance.NewScene(t, Adapter(), s)
+	register := func(app, vip string, n int) {
+		instance := registration(app, scene.Instance(n))
+		instance["vipAddress"], instance["instanceId"] = vip, "vm"
+		s.must(t, http.MethodPost, "/apps/"+app, object{"instance": instance})
+	}
+	register("CART", "cart-canary", 1)
+	register("SHOP", "cart,Search", 2)
+	scene.Start()
+	scene.Want("CART-CANARY", scene.Instance(1))
+	scene.Want("CART", scene.Instance(2))
+	scene.Want("SEARCH", scene.Instance(2))
+	scene.Want("SHOP")
+	if got := scene.Feed.Service(scene.Service("SEARCH")).GetDetails().GetAliases(); !slices.Equal(got, []string{"Search"}) {
+		t.Errorf("got the aliases %q, want the VIP's spelling", got)
+	}
+	c := s.open(t, faults{}, v1alpha1.EurekaRegistry{})
+	for range 2 { // the second read uses the index
+		wantOne(t, c, "cart", func(i registry.Instance) bool { return i.Port == scene.Instance(2).Port })
+	}
+	register("CART", "Cart", 1)
+	register("OLD", "cart", 3)
+	scene.Want("CART", scene.Instances(1, 2, 3)...)
+	scene.Want("CART-CANARY")
+	s.must(t, http.MethodDelete, "/apps/SHOP/vm", nil)
+	scene.Want("CART", scene.Instances(1, 3)...)
+	scene.Want("SEARCH")
+}
+
+func TestSelfPreservationIsReported(t *testing.T) {
+	s := start(t, "--eureka.server.enable-self-preservation=true")
+	scene := conformance.NewScene(t, Adapter(), s)
+	scene.Pace = 200
+	c := s.open(t, faults{}, v1alpha1.EurekaRegistry{})
+	// The renewal of a lease of one day must not make the other leases look old.
+	if entry := entryOf(c, "long"); errors.Join(c.Put(t.Context(), entry), c.Renew(t.Context(), entry)) != nil {
+		t.Fatal("the entry was not renewed")
+	}
+	s.Register(t, "ALIVE", scene.Instance(1))
+	dead := registration("DEAD", scene.Instance(2))
+	dead["instanceId"], dead["leaseInfo"] = "vm", object{"durationInSecs": 1}
+	s.must(t, http.MethodPost, "/apps/DEAD", object{"instance": dead})
+	scene.Start()
+	eventually(t, "a report", func() bool {
+		return strings.Contains(fmt.Sprint(scene.Reader.Status().Problem), "1 of 3 instances as UP")
+	})
+	s.must(t, http.MethodDelete, "/apps/DEAD/vm", nil)
+	scene.WantNoProblem()
 }

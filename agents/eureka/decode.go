@@ -38,10 +38,11 @@ type key struct{ app, id string }
 type record struct {
 	app      string
 	instance registry.Instance
-	// vip is the name by which Spring's clients look the instance up.
+	// vip has the names by which clients look the instance up.
 	vip     string
 	status  string
 	deleted bool
+	lease   leaseTimes
 	// sum changes when the instance does. It ignores timestamps and leases.
 	sum uint64
 }
@@ -74,6 +75,12 @@ func (s *scalar) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+// number returns 0 for anything but an integer.
+func (s scalar) number() int64 {
+	n, _ := strconv.ParseInt(string(s), 10, 64)
+	return n
+}
+
 type wireApplication struct {
 	Name      string             `json:"name"`
 	Instances many[wireInstance] `json:"instance"`
@@ -89,6 +96,8 @@ type wireFields struct {
 	HostName   string            `json:"hostName"`
 	IP         string            `json:"ipAddr"`
 	VIP        string            `json:"vipAddress"`
+	SecureVIP  string            `json:"secureVipAddress"`
+	Lease      wireLease         `json:"leaseInfo"`
 	Status     string            `json:"status"`
 	Action     string            `json:"actionType"`
 	Port       wirePort          `json:"port"`
@@ -155,13 +164,17 @@ func (a wireApplication) appendRecords(records []record, preferSecure bool) []re
 	app := strings.ToUpper(a.Name)
 	for _, w := range a.Instances {
 		instance, err := w.instance(preferSecure)
+		vip := cmp.Or(w.VIP, w.SecureVIP) // Spring's clients use vipAddress for both ports
+		if n := strings.Count(vip, ",") + 1; n > maxVIPs {
+			vip, err = "", fmt.Errorf("vipAddress has %d names, but at most %d are allowed", n, maxVIPs)
+		}
 		if err != nil {
 			instance = registry.Instance{Err: err}
 		}
 		// The order is the same as in InstanceInfo.getId.
 		instance.ID = cmp.Or(w.ID, w.DataCenter.Metadata.ID, w.HostName)
 		records = append(records, record{
-			app: app, instance: instance, vip: w.VIP, status: w.Status, deleted: w.Action == "DELETED", sum: sum(instance),
+			app: app, instance: instance, vip: vip, lease: w.Lease.times(), status: w.Status, deleted: w.Action == "DELETED", sum: sum(instance),
 		})
 	}
 	return records

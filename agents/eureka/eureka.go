@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -47,6 +48,7 @@ func adapter(f faults) registry.Adapter {
 			return &client{
 				conn: conn, settings: conn.Spec.Eureka.WithDefaults(), faults: f,
 				servers: remote.NewServers(conn.Spec.Addresses), http: remote.NewHTTP(conn), deleted: map[string]time.Time{},
+				vips: vipIndex{seen: map[string]map[string]time.Time{}},
 			}, nil
 		},
 	}
@@ -58,6 +60,7 @@ type client struct {
 	faults   faults
 	servers  *remote.Servers
 	http     *remote.HTTP
+	vips     vipIndex
 
 	mu sync.Mutex
 	// deleted has the times of the sink's recent deletions, by ID.
@@ -67,14 +70,17 @@ type client struct {
 // Close ends all connections.
 func (c *client) Close() { c.http.Close() }
 
-// Read returns the instances of one application. Eureka answers from a cache.
+// Read returns the instances of one VIP. Eureka answers from a cache.
 func (c *client) Read(ctx context.Context, service string) (instances []registry.Instance, err error) {
+	service = strings.ToUpper(service)
 	err = c.servers.Try(ctx, func(address string) error {
-		records, err := c.application(ctx, address, service)
+		records, err := c.candidates(ctx, address, service)
 		instances = nil
 		for _, r := range records {
-			if r.app == strings.ToUpper(service) {
-				instances = append(instances, r.instance)
+			for name, instance := range r.services() {
+				if name == service {
+					instances = append(instances, instance)
+				}
 			}
 		}
 		return err
@@ -82,20 +88,28 @@ func (c *client) Read(ctx context.Context, service string) (instances []registry
 	return instances, err
 }
 
-// application returns at least the instances of one application.
-func (c *client) application(ctx context.Context, address, name string) ([]record, error) {
-	if !plainName.MatchString(name) {
+// candidates returns at least the instances of one VIP.
+func (c *client) candidates(ctx context.Context, address, vip string) (records []record, _ error) {
+	apps, known := c.vips.applications(vip)
+	if !known || slices.ContainsFunc(apps, func(app string) bool { return !plainName.MatchString(app) }) {
 		all, err := c.list(ctx, address, pathAll)
 		return all.records, err
 	}
-	body, err := c.do(ctx, http.MethodGet, address, pathAll+"/"+strings.ToUpper(name), nil)
-	switch {
-	case hasStatus(err, http.StatusNotFound):
-		return nil, nil
-	case err != nil:
-		return nil, err
+	for _, app := range apps {
+		body, err := c.do(ctx, http.MethodGet, address, pathAll+"/"+app, nil)
+		if hasStatus(err, http.StatusNotFound) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		more, err := decodeApplication(body, c.settings.SecurePort)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, more...)
 	}
-	return decodeApplication(body, c.settings.SecurePort)
+	c.vips.note(records, false)
+	return records, nil
 }
 
 const (
@@ -113,7 +127,9 @@ func (c *client) list(ctx context.Context, address, path string) (listing, error
 	if err != nil {
 		return listing{}, err
 	}
-	return decodeListing(body, c.settings.SecurePort)
+	l, err := decodeListing(body, c.settings.SecurePort)
+	c.vips.note(l.records, err == nil && path == pathAll)
+	return l, err
 }
 
 // do sends a request, and returns the body of a successful answer.

@@ -31,17 +31,20 @@ const adminUser, agentUser, password = "admin", "agent", "open-sesame"
 // server is Netflix' Eureka.
 type server struct {
 	program, address, users string
-	process                 *exec.Cmd
+	// flags are more arguments of the server.
+	flags   []string
+	process *exec.Cmd
 	// natives has the instances to register again after a restart, by application and ID.
 	natives map[string]map[string]registry.Instance
 }
 
-func start(t *testing.T) *server {
+func start(t *testing.T, flags ...string) *server {
 	build := exec.Command("../../tools/registries/eureka.sh")
 	build.Stderr = os.Stderr
 	path, err := build.Output()
 	suite.Need(t, err)
 	s := &server{program: strings.TrimSpace(string(path)), address: loopback.Address(t), users: t.TempDir(), natives: map[string]map[string]registry.Instance{}}
+	s.flags = flags
 	s.setPassword(t, adminUser, password)
 	s.setPassword(t, agentUser, password)
 	t.Cleanup(s.kill)
@@ -51,7 +54,7 @@ func start(t *testing.T) *server {
 
 func (s *server) run(t testing.TB) {
 	_, port, _ := net.SplitHostPort(s.address)
-	s.process = exec.Command(s.program, "--server.port="+port, "--users="+s.users)
+	s.process = exec.Command(s.program, append([]string{"--server.port=" + port, "--users=" + s.users}, s.flags...)...)
 	s.process.Dir, s.process.Stdout, s.process.Stderr = s.users, os.Stderr, os.Stderr
 	s.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := s.process.Start(); err != nil {

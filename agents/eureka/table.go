@@ -6,15 +6,17 @@ import (
 	"slices"
 	"strings"
 	"unique"
+
+	"pentad.dev/pentad/agents/registry"
 )
 
 // mark is what the table keeps of an instance: enough to compute the hash, and to see a change.
 type mark struct {
-	status unique.Handle[string]
-	sum    uint64
+	status, vip unique.Handle[string]
+	sum         uint64
 }
 
-func markOf(r record) mark { return mark{unique.Make(r.status), r.sum} }
+func markOf(r record) mark { return mark{unique.Make(r.status), unique.Make(r.vip), r.sum} }
 
 // table is the content of a server, as far as a watch has reported it.
 type table struct {
@@ -60,6 +62,24 @@ func (t *table) changes(delta []record) (changed []record, hash string) {
 		changed = append(changed, r)
 	}
 	return changed, after.hash()
+}
+
+// left returns the instances that records take out of services: by a deletion, or by a change of VIP.
+func (t *table) left(records []record) (gone []registry.Entry) {
+	for _, r := range records {
+		mark, known := t.marks[r.key()]
+		if !known {
+			continue
+		}
+		old, now := r, maps.Collect(r.services())
+		old.vip = mark.vip.Value()
+		for name, instance := range old.services() {
+			if _, stays := now[name]; r.deleted || !stays {
+				gone = append(gone, registry.Entry{Service: name, Instance: instance})
+			}
+		}
+	}
+	return gone
 }
 
 func (t *table) apply(records []record) {

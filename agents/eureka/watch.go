@@ -49,6 +49,7 @@ type watch struct {
 	out     registry.Observer
 
 	table *table
+	clock leaseClock
 	// noDeltas is true if the server refuses deltas, or gives them no hash.
 	noDeltas bool
 	// applied is a checksum of the last delta that matched. The server repeats an answer until something changes.
@@ -93,18 +94,20 @@ func (w *watch) readDelta(ctx context.Context) (matched bool, err error) {
 	if hash != delta.hash && !w.faults.ignoreHash.Active() {
 		return false, nil
 	}
+	gone := w.table.left(changed)
 	w.table.apply(changed)
+	w.vips.note(changed, false)
 	w.applied = sum
 	// Additions come first, so that a service is not empty while its instances are replaced.
 	for _, r := range changed {
 		if !r.deleted {
-			w.out.Put(r.app, r.instance)
+			for name, instance := range r.services() {
+				w.out.Put(name, instance)
+			}
 		}
 	}
-	for _, r := range changed {
-		if r.deleted {
-			w.out.Delete(r.app, r.instance.ID)
-		}
+	for _, e := range gone {
+		w.out.Delete(e.Service, e.ID)
 	}
 	return true, nil
 }
@@ -133,10 +136,12 @@ func (w *watch) readAll(ctx context.Context) error {
 	w.table, w.replacedAt, w.applied, w.discarded = next, w.readAt, 0, 0
 	services := map[string][]registry.Instance{}
 	for _, r := range records {
-		services[r.app] = append(services[r.app], r.instance)
+		for name, instance := range r.services() {
+			services[name] = append(services[name], instance)
+		}
 	}
 	w.out.Whole(services, true)
-	return nil
+	return w.checkLeases(ctx, records)
 }
 
 // both returns all instances, and then the delta. If the server has deltas turned off, the delta is empty and has no hash.

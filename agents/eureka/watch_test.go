@@ -76,8 +76,9 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // states is an Observer that keeps the state of each instance by ID.
 type states struct {
-	of     map[string]modelpb.EndpointState
-	wholes int
+	of      map[string]modelpb.EndpointState
+	wholes  int
+	problem error
 }
 
 func (s *states) Whole(services map[string][]registry.Instance, _ bool) {
@@ -95,7 +96,7 @@ func (s *states) Service(service string, instances []registry.Instance) {
 }
 func (s *states) Put(_ string, instance registry.Instance) { s.of[instance.ID] = instance.State }
 func (s *states) Delete(_, id string)                      { delete(s.of, id) }
-func (s *states) Problem(error)                            {}
+func (s *states) Problem(err error)                        { s.problem = err }
 
 func connection(spec v1alpha1.RegistrySpec, credentials registry.Credentials) registry.Connection {
 	return registry.Connection{
