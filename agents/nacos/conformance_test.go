@@ -53,6 +53,7 @@ func TestAWatchReadsAllPagesOfItsGroupAndGetsPushes(t *testing.T) {
 			t.Errorf("another group or namespace has %q, complete: %t", got, complete)
 		}
 	}
+	wantSurvey(t, s.open(t, faults{}, func(n *v1alpha1.NacosRegistry) { n.Group = "typo" }), fmt.Sprintf("has the group %q", testGroup))
 	c := s.open(t, faults{}, nil)
 	c.pageSize, c.conn.Pace = 2, 1
 	o := observe(t, c)

@@ -11,11 +11,15 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"pentad.dev/pentad/agents/registry"
+	"pentad.dev/pentad/agents/registry/dubbo"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
 // maxWeight is the largest weight that Nacos accepts.
 const maxWeight = 10000
+
+// clusterKey is the key of the metadata that shows an instance's cluster.
+const clusterKey = "clusterName"
 
 // The error codes of Nacos that have a meaning here (NacosException in its sources).
 const (
@@ -24,6 +28,8 @@ const (
 	codeInvalid      = 400
 	codeForbidden    = 403
 	codeOverloaded   = 503
+	// codeNoInstance is in the body of an answer of version 3 of the HTTP API.
+	codeNoInstance = 21003
 )
 
 // message has the fields of all responses and pushes that the adapter reads.
@@ -114,6 +120,17 @@ func decodeHost(raw []byte, protected bool, f faults) registry.Instance {
 		instance.State = modelpb.EndpointState_ENDPOINT_STATE_DRAINING
 	default:
 		instance.StateUnknown = protected
+	}
+	return withCluster(dubbo.FromNacos(instance), h.Cluster)
+}
+
+// withCluster adds the cluster of a native instance to its metadata, so that a Registry can select by it.
+func withCluster(instance registry.Instance, cluster string) registry.Instance {
+	if _, taken := instance.Metadata[clusterKey]; !taken && cluster != "" && len(instance.Origin) == 0 && instance.Err == nil {
+		if instance.Metadata == nil {
+			instance.Metadata = map[string]string{}
+		}
+		instance.Metadata[clusterKey] = cluster
 	}
 	return instance
 }

@@ -47,6 +47,10 @@ func checkStates(f faults) error {
 		{`"weight":0`, true, registry.Instance{State: draining}},
 	} {
 		c.want.ID, c.want.Host, c.want.Port = "[::1]:80#A", "::1", 80
+		if c.want.Metadata == nil {
+			c.want.Metadata = map[string]string{}
+		}
+		c.want.Metadata["clusterName"] = "A"
 		got, err := decodeService(fmt.Sprintf(`{"reachProtectionThreshold":%t,"hosts":[{"ip":"::1","port":80,"clusterName":"A",%s}]}`, c.protected, c.fields), f)
 		if err != nil || !reflect.DeepEqual(got, []registry.Instance{c.want}) {
 			return fmt.Errorf("%s: got %+v, %v, want %+v", c.fields, got, err, c.want)
@@ -109,9 +113,10 @@ func TestARegistrationDecodesToTheStoredEntry(t *testing.T) {
 		if err != nil || (want.State == ready) != (state == ready) {
 			t.Fatalf("%v is stored as %v: %v", state, want.State, err)
 		}
+		metadata, _ := c.metadataOf(want)
 		// r-nacos keeps a weight in 32 bits.
 		body, _ := json.Marshal(object{"serviceInfo": object{"hosts": []object{{
-			"ip": want.Host, "port": want.Port, "weight": float32(weightOf(want)), "metadata": c.metadataOf(want),
+			"ip": want.Host, "port": want.Port, "weight": float32(weightOf(want)), "metadata": metadata,
 		}}}})
 		wire, _ := codec{}.Marshal(&payload{kind: "QueryServiceResponse", token: rapid.String().Draw(t, "token"), body: body})
 		wire = protowire.AppendVarint(protowire.AppendTag(wire, 9, protowire.VarintType), 1) // a field of a later version

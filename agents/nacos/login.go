@@ -115,11 +115,8 @@ type refusal struct {
 }
 
 func (r *refusal) Error() string {
-	switch r.code {
-	case codeForbidden: // The server's text is omitted, because it may name the user.
+	if r.code == codeForbidden { // The server's text is omitted, because it may name the user.
 		return fmt.Sprintf("%s refuses %s: check spec.credentials, and the user's rights in the namespace", r.address, r.request)
-	case http.StatusNotFound, http.StatusGone:
-		return fmt.Sprintf("%s doesn't serve %s: check spec.nacos.contextPath, and in Nacos 3 nacos.core.api.compatibility.client.enabled", r.address, r.request)
 	}
 	return fmt.Sprintf("%s refuses %s with code %d: %.200q", r.address, r.request, r.code, r.text)
 }

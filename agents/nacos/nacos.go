@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -53,7 +54,7 @@ func adapter(f faults) registry.Adapter {
 				conn: conn, settings: conn.Spec.Nacos.WithDefaults(), faults: f, pageSize: pageSize,
 				servers: remote.NewServers(conn.Spec.Addresses), http: remote.NewHTTP(conn),
 				loginTurn: semaphore.NewWeighted(1), sessionTurn: semaphore.NewWeighted(1),
-				sessions: map[string]*session{}, views: map[string]view{},
+				sessions: map[string]*session{}, views: map[string]view{}, attempts: registrations{pace: conn.Pace, open: map[entryID]attempt{}},
 			}
 			c.open, c.shut = context.WithCancel(context.Background())
 			return c, nil
@@ -77,6 +78,10 @@ type client struct {
 	login                  login
 	// sessions has the sessions for queries, by address. A watch has its own session.
 	sessions map[string]*session
+
+	// v3 says that the last write used version 3 of the HTTP API.
+	v3       atomic.Bool
+	attempts registrations
 
 	mu sync.Mutex
 	// views has the recent views of the services that the sink writes.

@@ -63,10 +63,15 @@ func newServer(t *testing.T, env ...string) *server {
 
 func start(t *testing.T, env ...string) *server {
 	s := newServer(t, env...)
+	s.boot(t)
+	return s
+}
+
+// boot starts a new node, and adds the user of the adapter.
+func (s *server) boot(t *testing.T) {
 	s.run(t)
 	s.console(t, "/user/add", url.Values{"username": {agentUser}, "nickname": {agentUser}, "password": {password}, "roles": {"1"}})
 	eventually(t, "the new user", func() bool { return s.logIn(agentUser) != "" })
-	return s
 }
 
 func (s *server) at(port int) string { return net.JoinHostPort(s.host, strconv.Itoa(port)) }

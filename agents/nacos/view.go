@@ -19,8 +19,10 @@ type view struct {
 // holder is the owner of an address. Both flags are false if the address is free.
 type holder struct {
 	own, other bool
-	// weight is the weight of the sink's own entry.
-	weight uint32
+	// shape is that of the sink's own entry.
+	shape shape
+	// at is the time of the read.
+	at time.Time
 }
 
 // look returns the owner of an entry's address. The answer may be as old as maxAge.
@@ -37,9 +39,12 @@ func (c *client) look(ctx context.Context, entry registry.Entry, maxAge time.Dur
 			return holder{}, err
 		}
 		v = view{at: now, holders: holdersOf(instances, c.conn.Self)}
+		c.attempts.saw(entry.Service, v.holders)
 		c.remember(entry.Service, v)
 	}
-	return v.holders[addressOf(entry.Instance)], nil
+	found := v.holders[addressOf(entry.Instance)]
+	found.at = v.at
+	return found, nil
 }
 
 // holdersOf returns the owner of each address. If an address is listed twice, the sink's own entry counts. The other instance then belongs
@@ -48,7 +53,7 @@ func holdersOf(instances []registry.Instance, self string) map[string]holder {
 	holders := map[string]holder{}
 	for _, instance := range instances {
 		if address := addressOf(instance); instance.Origin.WrittenBy(self) {
-			holders[address] = holder{own: true, weight: instance.Weight}
+			holders[address] = holder{own: true, shape: shapeOf(instance)}
 		} else if !holders[address].own {
 			holders[address] = holder{other: true}
 		}

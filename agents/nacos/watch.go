@@ -30,6 +30,17 @@ func (c *client) Watch(ctx context.Context, out registry.Observer) error {
 			return err
 		}
 		defer s.close()
+		var audits sync.WaitGroup
+		defer audits.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		if len(c.conn.Spec.Addresses) > 1 {
+			audits.Go(func() {
+				if err := registry.Guard(func() error { w.audit(ctx, s); return nil }); err != nil {
+					s.cancel(err)
+				}
+			})
+		}
 		return w.run(ctx, s, started)
 	})
 }
@@ -67,7 +78,7 @@ func (w *watch) run(ctx context.Context, s *session, started func()) error {
 		if err := w.sync(ctx, s, names, complete); err != nil {
 			return err
 		}
-		w.deliverFirst(complete)
+		w.deliverFirst(names, complete)
 		started()
 		select {
 		case <-ctx.Done():
@@ -91,10 +102,15 @@ func (w *watch) collectAgain() {
 	}
 }
 
-func (w *watch) deliverFirst(complete bool) {
+func (w *watch) deliverFirst(names map[string]bool, complete bool) {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	if w.first != nil {
+		for name := range names {
+			if !w.wanted(name) {
+				w.first[name] = nil // the reader shows these names after a typo in import.services
+			}
+		}
 		w.out.Whole(w.first, complete)
 		w.first = nil
 	}
@@ -190,6 +206,7 @@ func (w *watch) pushed(m *message) error {
 
 // deliver reports the instances of a service. The caller holds the lock.
 func (w *watch) deliver(name string, sub *subscription, instances []registry.Instance) {
+	instances = w.oneProtocol(instances)
 	filled := len(instances) > 0
 	switch {
 	case w.first == nil && (filled || sub.filled):

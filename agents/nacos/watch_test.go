@@ -34,7 +34,9 @@ type script struct {
 	// services each have one instance, with the port 1.
 	services []string
 	secure   bool
-	logins   atomic.Int32
+	// web answers HTTP requests other than logins. It may be nil.
+	web    http.HandlerFunc
+	logins atomic.Int32
 
 	pushes chan payload
 	acks   chan string
@@ -96,8 +98,12 @@ func (s *script) handle(_ any, stream grpc.ServerStream) error {
 	return stream.SendMsg(&payload{kind: "Response", body: text})
 }
 
-// ServeHTTP has only the login of Nacos 2.
+// ServeHTTP has the login of Nacos 2.
 func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.web != nil && !strings.HasSuffix(r.URL.Path, "/login") {
+		s.web(w, r)
+		return
+	}
 	if r.URL.Path != "/nacos/v1/auth/users/login" || r.PostFormValue("password") != "secret" {
 		http.NotFound(w, r)
 		return
@@ -155,7 +161,7 @@ type observer struct {
 	mu              sync.Mutex
 	services        map[string][]registry.Instance
 	whole, complete bool
-	err             error
+	err, problem    error
 }
 
 func (o *observer) Whole(services map[string][]registry.Instance, complete bool) {
@@ -171,7 +177,12 @@ func (o *observer) Service(service string, instances []registry.Instance) {
 }
 func (*observer) Put(string, registry.Instance) { panic("Nacos reports only whole services") }
 func (*observer) Delete(string, string)         { panic("Nacos reports only whole services") }
-func (*observer) Problem(error)                 {}
+
+func (o *observer) Problem(err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.problem = err
+}
 
 // observe starts a watch, and waits for its first content or its end.
 func observe(t *testing.T, c *client) *observer {

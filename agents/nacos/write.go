@@ -1,6 +1,7 @@
 package nacos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"pentad.dev/pentad/agents/registry"
-	"pentad.dev/pentad/agents/registry/remote"
+	"pentad.dev/pentad/agents/registry/dubbo"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -36,8 +37,7 @@ const (
 	unhealthyAfterKey = "preserved.heart.beat.timeout"
 	deleteAfterKey    = "preserved.ip.delete.timeout"
 
-	cluster      = "DEFAULT"
-	pathInstance = "/v1/ns/instance"
+	cluster = "DEFAULT"
 )
 
 // serviceName matches the names that both Nacos and its clients accept.
@@ -66,6 +66,7 @@ func (c *client) Own(ctx context.Context) (entries []registry.Entry, err error) 
 		for name := range names {
 			group.Go(registry.Guarded(func() error {
 				instances, err := c.read(ctx, s, name)
+				c.attempts.saw(name, holdersOf(instances, c.conn.Self))
 				mu.Lock()
 				defer mu.Unlock()
 				for _, instance := range instances {
@@ -111,13 +112,19 @@ func (c *client) Stored(entry registry.Entry) (registry.Entry, error) {
 	if len(entry.Metadata) == 0 {
 		entry.Metadata = nil
 	}
+	metadata, err := c.metadataOf(entry)
+	if err != nil {
+		return entry, err
+	}
 	size := 0
-	for key, value := range c.metadataOf(entry) {
+	for key, value := range metadata {
 		size += len(key) + len(value)
 	}
 	if size > maxMetadata {
-		return entry, fmt.Errorf("the labels and the origin take %d bytes, but Nacos allows %d: give the endpoint fewer labels", size, maxMetadata)
+		return entry, fmt.Errorf("the metadata takes %d bytes, but Nacos allows %d: give the endpoint fewer labels, or a provider of Dubbo fewer parameters",
+			size, maxMetadata)
 	}
+	entry.Dubbo = dubbo.FromNacos(registry.Instance{Metadata: metadata}).Dubbo
 	return entry, nil
 }
 
@@ -126,6 +133,9 @@ func (c *client) Put(ctx context.Context, entry registry.Entry) error {
 	entry, err := c.Stored(entry)
 	if err != nil {
 		return err
+	}
+	if entry.Weight > 0 && c.attempts.withdrawn(entry) {
+		c.attempts.forget(entry) // the endpoint is ready again
 	}
 	found, err := c.look(ctx, entry, viewLifetime)
 	if found.other || err != nil {
@@ -137,25 +147,37 @@ func (c *client) Put(ctx context.Context, entry registry.Entry) error {
 // register writes an entry. It sends a new entry twice: r-nacos gives a new instance the metadata of a recently deleted instance with the
 // same address, so the entry would have no origin. The second request is an update, which replaces the metadata.
 func (c *client) register(ctx context.Context, entry registry.Entry, found holder) error {
-	metadata, err := json.Marshal(c.metadataOf(entry))
+	verdict := c.attempts.judge(entry, found)
+	if errors.Is(verdict, errWithdrawn) {
+		return cmp.Or(c.write(ctx, http.MethodDelete, c.keyOf(entry)), verdict)
+	}
+	fields, err := c.metadataOf(entry)
+	if err != nil {
+		return err
+	}
+	metadata, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
 	query := c.keyOf(entry)
 	query.Set("weight", strconv.FormatFloat(weightOf(entry), 'f', -1, 64))
 	query.Set("metadata", string(metadata))
-	if err := c.write(ctx, http.MethodPost, pathInstance, query); err != nil || found.own {
-		return err
+	if err = c.write(ctx, http.MethodPost, query); err == nil && !found.own {
+		err = c.write(ctx, http.MethodPost, query)
 	}
-	return c.write(ctx, http.MethodPost, pathInstance, query)
+	if err == nil {
+		c.attempts.wrote(entry)
+	}
+	return cmp.Or(err, verdict)
 }
 
 // Delete deregisters an entry, unless another owner has its address by now.
 func (c *client) Delete(ctx context.Context, entry registry.Entry) error {
+	c.attempts.forget(entry)
 	if found, err := c.look(ctx, entry, 0); found.other || err != nil {
 		return err
 	}
-	return c.write(ctx, http.MethodDelete, pathInstance, c.keyOf(entry))
+	return c.write(ctx, http.MethodDelete, c.keyOf(entry))
 }
 
 // RenewEvery returns the time between two heartbeats. Persistent instances need none.
@@ -175,20 +197,27 @@ func (c *client) Renew(ctx context.Context, entry registry.Entry) error {
 	switch found, err := c.look(ctx, entry, renewEvery/2); {
 	case found.other || err != nil:
 		return err
-	case !found.own || found.weight != entry.Weight:
+	case !found.own || found.shape != shapeOf(entry.Instance), c.attempts.withdrawn(entry):
 		return c.register(ctx, entry, found)
+	}
+	metadata, err := c.metadataOf(entry)
+	if err != nil {
+		return err
 	}
 	// The heartbeat has the origin, because it registers an instance that the server has lost in the meantime. r-nacos then ignores the weight.
 	query := c.keyOf(entry)
 	beat, err := json.Marshal(object{
 		"serviceName": query.Get("serviceName"), "cluster": cluster, "ip": entry.Host, "port": entry.Port,
-		"weight": weightOf(entry), "metadata": c.metadataOf(entry),
+		"weight": weightOf(entry), "metadata": metadata,
 	})
 	if err != nil {
 		return err
 	}
 	query.Set("beat", string(beat))
-	return c.write(ctx, http.MethodPut, pathInstance+"/beat", query)
+	if err := c.write(ctx, http.MethodPut, query); !hasCode(err, codeNoInstance) {
+		return err
+	}
+	return c.register(ctx, entry, holder{})
 }
 
 // weightOf returns the weight in Nacos. It avoids exactly 1, because r-nacos ignores a change to that value.
@@ -199,15 +228,16 @@ func weightOf(entry registry.Entry) float64 {
 	return float64(entry.Weight) / registry.UsualWeight
 }
 
-func (c *client) metadataOf(entry registry.Entry) map[string]string {
+func (c *client) metadataOf(entry registry.Entry) (map[string]string, error) {
+	labels, err := c.labelsOf(entry)
 	metadata := map[string]string{}
-	maps.Copy(metadata, entry.Metadata)
+	maps.Copy(metadata, labels)
 	metadata[registry.OriginKey] = entry.Origin.String()
 	if !c.settings.Persistent {
 		metadata[unhealthyAfterKey] = strconv.FormatInt(lease.Milliseconds(), 10)
 		metadata[deleteAfterKey] = metadata[unhealthyAfterKey]
 	}
-	return metadata
+	return metadata, err
 }
 
 func (c *client) keyOf(entry registry.Entry) url.Values {
@@ -215,25 +245,4 @@ func (c *client) keyOf(entry registry.Entry) url.Values {
 		"namespaceId": {c.settings.Namespace}, "groupName": {c.settings.Group}, "serviceName": {c.settings.Group + "@@" + entry.Service},
 		"clusterName": {cluster}, "ip": {entry.Host}, "port": {strconv.Itoa(entry.Port)}, "ephemeral": {strconv.FormatBool(!c.settings.Persistent)},
 	}
-}
-
-// write sends a request of the HTTP API. An instance that is registered by gRPC would end with its connection.
-func (c *client) write(ctx context.Context, method, path string, query url.Values) error {
-	return c.servers.Try(ctx, func(address string) error {
-		return c.withToken(ctx, address, func(token string) error {
-			request := remote.Request{Method: method, Address: address, Path: c.path(path) + "?" + query.Encode(), Limit: maxHTTPAnswer}
-			if token != "" {
-				request.Header = http.Header{tokenHeader: {token}}
-			}
-			status, body, err := c.http.Do(ctx, request)
-			if err != nil || status == http.StatusOK {
-				return err
-			}
-			text := string(body)
-			if token != "" {
-				text = strings.ReplaceAll(text, token, "...")
-			}
-			return &refusal{address: address, request: method + " " + c.path(path), code: status, text: text}
-		})
-	})
 }
