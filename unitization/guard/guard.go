@@ -107,6 +107,8 @@ type Guard struct {
 	closing atomic.Bool
 	// idle gets a value, while the guard drains, when a shard has no more writes in progress.
 	idle chan struct{}
+	// followers has its own lock.
+	followers followers
 
 	mu sync.Mutex
 	// tables contains the routing rules. It is nil before the first ones.
@@ -186,6 +188,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	wg.Go(func() { held1 = g.client.Run(held) })
 	wg.Go(func() { rules = g.rules.Run(held) })
 	wg.Go(func() { g.watchDoors(held) })
+	wg.Go(func() { g.sweepStreams(held) })
 	<-ctx.Done()
 	g.drain()
 	release()

@@ -20,7 +20,8 @@ const (
 
 // Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest and route.Preflight decide which requests are reads.
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
-// invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own.
+// invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own. WebSockets and event streams
+// end when their shard moves away: see Follow.
 func (g *Guard) Handler(next http.Handler) http.Handler {
 	if g.cfg.Limiter == nil {
 		return g.checkRequests(next)
@@ -46,7 +47,7 @@ func (g *Guard) checkRequests(next http.Handler) http.Handler {
 		}
 		defer d.Release()
 		seen := d
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), decisionKey{}, func() Decision { return seen })))
+		g.serveFollowed(next, w, r.WithContext(context.WithValue(r.Context(), decisionKey{}, func() Decision { return seen })), d.Read)
 	})
 }
 

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -49,7 +50,7 @@ func (g *Guard) checkUnary() grpc.UnaryServerInterceptor {
 // StreamServerInterceptor checks each call at its start, and a write again at each received message: routes are chosen at the start
 // of a stream, and a stream outlives a switchover. A message is in progress until the handler receives the next one, or returns. A
 // handler that continues to work on an earlier message must call Permission.Check before it writes. A refused message ends the call
-// with the refusal, whatever the handler returns.
+// with the refusal, whatever the handler returns. A stream also ends when its shard moves away: see Follow.
 func (g *Guard) StreamServerInterceptor() grpc.StreamServerInterceptor {
 	check := g.checkStream()
 	if g.cfg.Limiter == nil {
@@ -73,14 +74,17 @@ func (g *Guard) checkStream() grpc.StreamServerInterceptor {
 			ss.SetTrailer(r.trailer())
 			return r
 		}
-		s := &serverStream{ServerStream: ss, guard: g, method: info.FullMethod, shards: shards, now: d}
-		s.ctx = context.WithValue(ss.Context(), decisionKey{}, s.decision)
+		ctx, stop := g.follow(ss.Context(), shards, streamKindOf(d.Read, false))
+		defer stop()
+		followed := followedStream{ss, ctx, d.Read}
+		s := &serverStream{ServerStream: followed, guard: g, method: info.FullMethod, shards: shards, now: d}
+		s.ctx = context.WithValue(ctx, decisionKey{}, s.decision)
 		defer s.end()
 		err := ours(handler(srv, s))
 		if r := s.refusal(); r != nil {
 			return r
 		}
-		return err
+		return cmp.Or(followed.moved(), err)
 	}
 }
 
@@ -118,6 +122,11 @@ func (s *serverStream) RecvMsg(m any) error {
 	s.now.Release()
 	s.mu.Unlock()
 	if err := s.ServerStream.RecvMsg(m); err != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if hasMoved(s.ctx) && !s.now.Read { // the caller gets the refusal that its next message would get
+			s.now = s.guard.still(s.now.Shard, s.guard.cfg.Clock.Now())
+		}
 		return err
 	}
 	d := s.guard.Check(s.method, s.shards)
