@@ -30,6 +30,8 @@ func (p processor) Process(call extproc.ExternalProcessor_ProcessServer) error {
 		return p.shedder.Process(call)
 	case p.writes == nil:
 		return status.Error(codes.FailedPrecondition, noWriteGuard)
+	case forStream(call.Context()):
+		return p.writes.followRead(call)
 	}
 	return p.writes.Process(call)
 }

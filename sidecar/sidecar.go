@@ -146,9 +146,9 @@ func (s *Sidecar) serveGRPC() {
 	loadstats.RegisterLoadReportingServiceServer(s.loopback, loadReports{relays: s.relays})
 }
 
-// limit returns the option of a server that refuses streams above maxStreams, maxWrites and maxLimited.
+// limit returns the option of a server that refuses streams above maxStreams, maxWrites, maxLimited and maxFollowed.
 func (s *Sidecar) limit() grpc.ServerOption {
-	var streams, writes, limited atomic.Int32
+	var streams, writes, limited, reads atomic.Int32
 	return grpc.StreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 		open, limit := &writes, int32(maxWrites)
 		if info.FullMethod != extproc.ExternalProcessor_Process_FullMethodName {
@@ -157,6 +157,8 @@ func (s *Sidecar) limit() grpc.ServerOption {
 			defer s.streams.Add(-1)
 		} else if forLimit(stream.Context()) {
 			open, limit = &limited, maxLimited
+		} else if forStream(stream.Context()) {
+			open, limit = &reads, maxFollowed
 		}
 		defer open.Add(-1)
 		if open.Add(1) > limit {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	extproc "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
@@ -27,6 +28,8 @@ type writes struct {
 	admitted   *structpb.Struct
 	late       prometheus.Counter
 	complaints rate.Sometimes
+	// eventStreams counts the calls in followEvents.
+	eventStreams atomic.Int32
 }
 
 func newWrites(g *guard.Guard, limit time.Duration, log *slog.Logger) *writes {
@@ -59,9 +62,12 @@ func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
 	response, whole := w.forward(call, deadline)
 	// The handler may outlive its caller, and Envoy. So the write is in progress until its deadline, unless the application finishes it.
 	timer := time.AfterFunc(time.Until(deadline), release)
-	if response != nil && finished(call, response, whole) {
+	rest := followed{call, w.guard, request}
+	if response != nil && finished(rest, response, whole) {
 		timer.Stop()
 		release()
+	} else if !whole {
+		w.followEvents(rest, response)
 	}
 	return nil
 }

@@ -49,6 +49,13 @@ func Inbound(name string, reads []string) (*anypb.Any, error) {
 		return r
 	}
 	for _, match := range matches {
+		if !slices.Contains(beside, match.GetPrefix()+"*") {
+			streams, err := followStreams(read(match))
+			if err != nil {
+				return nil, err
+			}
+			routes = append(routes, streams)
+		}
 		routes = append(routes, read(match))
 	}
 	routes = slices.Insert(routes, 0, read(preflight()))
