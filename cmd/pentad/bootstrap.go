@@ -62,6 +62,7 @@ credentials of its library. A server with --access SERVICE checks its callers by
 
 // addBootstrapFlags adds the flags that all data planes have.
 func addBootstrapFlags(cmd *cobra.Command, config *bootstrap.Config, certificates *bootstrap.Certificates) {
+	cmd.PreRunE = checkOwnKeyPair(certificates)
 	flags := cmd.Flags()
 	flags.StringVar(&config.Node, "node", "", "the `id` of the data plane; it must be unique")
 	flags.StringVar(&config.Workload, "workload", "", "the `service` that the data plane belongs to")
@@ -123,6 +124,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringArrayVar(&config.Inbound, "inbound", nil, "`PUBLIC=PRIVATE`: the addresses of Envoy and the application for a port of the application; may be repeated")
 	flags.StringVar(&config.Access, "access", "", "the `service` whose access rules apply at the ports in --inbound")
 	flags.BoolVar(&config.NoGuard, "no-guard", false, "with --access or --shed: don't ask a sidecar about writes, for a service without units or with its own guard")
+	flags.BoolVar(&config.AllowUnderscores, "allow-underscores", false, "pass on headers with _ in their names at the ports in --inbound")
 	flags.BoolVar(&config.Shed, "shed", false, "let the sidecar shed overload by importance at the ports in --inbound")
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/gateway"
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
 	"pentad.dev/pentad/cmd/pentad/internal/token"
@@ -59,7 +60,7 @@ report).`,
 		group("Try", newDevCommand(), newDrillCommand()),
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
 		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand(), newContextCommand()),
-		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand()),
+		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand()),
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
 			newBackupCommand(), newRestoreCommand(), newRecoverCommand()),

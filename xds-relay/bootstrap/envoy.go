@@ -33,6 +33,8 @@ type EnvoyConfig struct {
 	// Secrets is the folder for the files in Envoy's second result. If it is empty, this is the folder in which Envoy starts.
 	Secrets   string
 	Telemetry Telemetry
+	// AllowUnderscores passes on headers with _ in their names at Inbound, except other spellings of trusted headers.
+	AllowUnderscores bool
 }
 
 // Names of the files and secrets with which Envoy reads the certificates.

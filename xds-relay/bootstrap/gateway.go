@@ -26,7 +26,12 @@ type GatewayConfig struct {
 	// JWKS is the URL of the keys that sign bearer tokens. It may be empty. JWKSCA is the PEM file that verifies its server.
 	JWKS, JWKSCA string
 	Telemetry    Telemetry
+	// MoreTLS has further certificates, for the callers that ask for their names by SNI.
+	MoreTLS []KeyPair
 }
+
+// KeyPair names the PEM files of a certificate and its key.
+type KeyPair struct{ Certificate, Key string }
 
 // The Listener that relays render refers to these names.
 const publicSecret, keysCluster = "public", "pentad-jwks"
@@ -36,6 +41,8 @@ const (
 	maxListenerName = 1024
 	// maxConnections limits the callers' connections, so that they can't take all memory.
 	maxConnections = 50_000
+	// maxCertificates is the most public certificates that relays accept.
+	maxCertificates = 64
 )
 
 // Gateway is like Envoy, for a gateway.
@@ -51,6 +58,9 @@ func Gateway(c GatewayConfig) (text []byte, secrets map[string][]byte, err error
 	all := envoy.secrets()
 	if !c.Plaintext {
 		all[publicSecret] = keyPair(c.TLSCert, c.TLSKey)
+	}
+	for i, pair := range c.MoreTLS {
+		all[fmt.Sprintf("%s-%d", publicSecret, i+2)] = keyPair(pair.Certificate, pair.Key)
 	}
 	return encodeAll(file, all)
 }
@@ -99,14 +109,19 @@ func (c GatewayConfig) listener(secretFile string) (string, field.ErrorList) {
 	at, errs := openAddress(c.Listen, c.Admin)
 	query := url.Values{}
 	switch {
-	case c.Plaintext && c.TLSCert+c.TLSKey != "":
+	case c.Plaintext && (c.TLSCert+c.TLSKey != "" || len(c.MoreTLS) > 0):
 		errs = append(errs, field.Forbidden(field.NewPath("plaintext"), "must not be set together with tls-cert or tls-key"))
 	case c.Plaintext:
-	case c.TLSCert == "" || c.TLSKey == "":
+	case len(c.MoreTLS) >= maxCertificates:
+		errs = append(errs, field.TooMany(field.NewPath("tls-cert"), len(c.MoreTLS)+1, maxCertificates))
+	case c.TLSCert == "" || c.TLSKey == "" || slices.ContainsFunc(c.MoreTLS, func(p KeyPair) bool { return p.Certificate == "" || p.Key == "" }):
 		errs = append(errs, field.Required(field.NewPath("tls-cert"),
 			"together with tls-key, the PEM files for the public hosts; or plaintext, behind a load balancer that ends TLS"))
 	default:
 		query.Set("tls", secretFile)
+	}
+	if len(c.MoreTLS) > 0 {
+		query.Set("more", strconv.Itoa(len(c.MoreTLS)))
 	}
 	if c.JWKS != "" {
 		query.Set("jwks", c.JWKS)

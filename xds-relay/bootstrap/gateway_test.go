@@ -43,6 +43,7 @@ func TestWrongGatewaysAreRefused(t *testing.T) {
 		`listen: Invalid value: ":443"`:          func(c *bootstrap.GatewayConfig) { c.Listen = ":443" },
 		"another port than listen":               func(c *bootstrap.GatewayConfig) { c.Admin = "127.0.0.1:8443" },
 		"tls-cert: Required":                     func(c *bootstrap.GatewayConfig) { c.TLSKey = "" },
+		"tls-cert: Too many: 65":                 func(c *bootstrap.GatewayConfig) { c.MoreTLS = make([]bootstrap.KeyPair, 64) },
 		"plaintext: Forbidden":                   func(c *bootstrap.GatewayConfig) { c.Plaintext = true },
 		`jwks: Invalid value: "http://a/"`:       func(c *bootstrap.GatewayConfig) { c.JWKS = "http://a/" },
 		`jwks: Invalid value: "https://a:99999"`: func(c *bootstrap.GatewayConfig) { c.JWKS = "https://a:99999" },

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/xds-relay/internal/headers"
 )
 
 const (
@@ -23,7 +25,10 @@ const (
 )
 
 // inbound is a port of the application: Envoy listens at public, and the application at private.
-type inbound struct{ public, private netip.AddrPort }
+type inbound struct {
+	public, private  netip.AddrPort
+	allowUnderscores bool
+}
 
 // name is the name of the listener's routes and cluster. The sidecar takes the application's address from it.
 func (in inbound) name() string { return "inbound/" + in.private.String() }
@@ -37,6 +42,8 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 	switch socket := strings.HasPrefix(c.Sidecar, "/"); {
 	case len(c.Inbound) == 0 && (c.Access != "" || c.NoGuard || c.Shed):
 		errs = append(errs, field.Required(path, "with access, shed or no-guard: the ports at which Envoy takes calls for the application"))
+	case len(c.Inbound) == 0 && c.AllowUnderscores:
+		errs = append(errs, field.Required(path, "with allow-underscores: only these ports remove headers"))
 	case c.Shed && !socket:
 		errs = append(errs, field.Invalid(field.NewPath("sidecar"), c.Sidecar, "must be the path of a sidecar's socket with shed: the sidecar holds the limit"))
 	case c.NoGuard && c.Access == "" && !c.Shed:
@@ -62,7 +69,7 @@ func (c EnvoyConfig) parseInbound(taken []netip.AddrPort) (all []inbound, errs f
 		case public.Port() == private.Port() || slices.ContainsFunc(taken, clashes):
 			errs = append(errs, field.Invalid(path.Index(i), text, "must have two different ports that this Envoy doesn't use otherwise"))
 		default:
-			all, taken = append(all, inbound{public, private}), append(taken, public, private)
+			all, taken = append(all, inbound{public, private, c.AllowUnderscores}), append(taken, public, private)
 		}
 	}
 	return all, errs
@@ -83,6 +90,7 @@ func (c EnvoyConfig) guardedResources(ports []inbound) tree {
 		listeners = append(listeners, c.listener(in))
 		clusters = append(clusters, localCluster(in.name(), in.private.String(), tree{
 			"use_downstream_protocol_config": tree{"http_protocol_options": tree{}, "http2_protocol_options": tree{}},
+			"common_http_protocol_options":   tree{"max_headers_count": headers.InnerCount},
 		}))
 	}
 	return tree{"listeners": listeners, "clusters": clusters}
@@ -125,13 +133,20 @@ func httpManager(config tree) tree {
 
 // manager returns what the connection managers of all inbound ports have.
 func (in inbound) manager() tree {
-	return tree{
+	// Some servers read x_pentad_shard as x-pentad-shard.
+	options := tree{"headers_with_underscores_action": "DROP_HEADER", "max_headers_count": headers.InnerCount}
+	manager := tree{
 		"stat_prefix":    fmt.Sprintf("inbound_%d", in.public.Port()),
 		"normalize_path": true, "merge_slashes": true, "request_headers_timeout": "30s",
-		// Some servers read x_pentad_shard as x-pentad-shard.
-		"common_http_protocol_options": tree{"headers_with_underscores_action": "DROP_HEADER"},
-		"http2_protocol_options":       tree{"allow_connect": true},
+		"common_http_protocol_options": options, "max_request_headers_kb": headers.InnerKiB,
+		"http2_protocol_options": tree{"allow_connect": true},
 	}
+	if in.allowUnderscores {
+		options["headers_with_underscores_action"] = "ALLOW"
+		manager["early_header_mutation_extensions"] = []tree{extension("pentad.aliases", "http.early_header_mutation.header_mutation.v3.HeaderMutation",
+			tree{"mutations": []tree{{"remove_on_match": tree{"key_matcher": tree{"safe_regex": tree{"regex": headers.Aliases()}}}}}})}
+	}
+	return manager
 }
 
 // guarded returns a connection manager that follows rule 9 of ownership. limit is empty, or contains the filter that sheds overload.
@@ -164,9 +179,9 @@ func (in inbound) unguarded(limit []tree) tree {
 
 // shedFilter returns the filter that lets each request wait for the sidecar's limit. Without a sidecar, requests pass.
 func shedFilter() tree {
-	var headers []tree
+	var shown []tree
 	for _, name := range []string{":method", ":path", "content-type", "upgrade", "x-pentad-importance"} {
-		headers = append(headers, tree{"exact": name})
+		shown = append(shown, tree{"exact": name})
 	}
 	return extension("pentad.shed", "filters.http.ext_proc.v3.ExternalProcessor", tree{
 		"grpc_service":       tree{"envoy_grpc": tree{"cluster_name": shedCluster}, "initial_metadata": []tree{{"key": "pentad-shed", "value": "true"}}},
@@ -175,7 +190,7 @@ func shedFilter() tree {
 		"message_timeout":     "0.6s",
 		"processing_mode":     tree{"request_header_mode": "SEND", "response_header_mode": "SEND"},
 		"response_attributes": []string{"response.code_details"},
-		"forward_rules":       tree{"allowed_headers": tree{"patterns": headers}},
+		"forward_rules":       tree{"allowed_headers": tree{"patterns": shown}},
 		"mutation_rules":      tree{"allow_envoy": true}, // refusals have x-envoy-ratelimited
 	})
 }

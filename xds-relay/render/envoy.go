@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/xds-relay/internal/headers"
 )
 
 // An Envoy is the egress proxy of applications on its machine. It gets the same endpoints as gRPC clients, and clusters and routes
@@ -101,7 +102,7 @@ func proxied(c *clusterv3.Cluster, p *modelpb.Port) error {
 // upstreamHTTP returns how Envoy speaks to servers that expect a version of HTTP. If it is unknown (0), they get the version that the caller
 // uses: gRPC callers use HTTP/2, and nearly all others HTTP/1.1.
 func upstreamHTTP(version int) *httpv3.HttpProtocolOptions {
-	options := &httpv3.HttpProtocolOptions{}
+	options := &httpv3.HttpProtocolOptions{CommonHttpProtocolOptions: &corev3.HttpProtocolOptions{MaxHeadersCount: wrapperspb.UInt32(headers.InnerCount)}}
 	explicit := &httpv3.HttpProtocolOptions_ExplicitHttpConfig{}
 	options.UpstreamProtocolOptions = &httpv3.HttpProtocolOptions_ExplicitHttpConfig_{ExplicitHttpConfig: explicit}
 	switch version {
@@ -117,6 +118,6 @@ func upstreamHTTP(version int) *httpv3.HttpProtocolOptions {
 			},
 		}
 	}
-	options.CommonHttpProtocolOptions = &corev3.HttpProtocolOptions{IdleTimeout: durationpb.New(idleAtMost)}
+	options.CommonHttpProtocolOptions.IdleTimeout = durationpb.New(idleAtMost)
 	return options
 }

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/xds-relay/internal/headers"
 	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
@@ -115,6 +116,8 @@ func httpListener(name, statPrefix string, at netip.AddrPort, reports telemetry.
 		UpgradeConfigs:             []*hcmv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
 		ServerHeaderTransformation: hcmv3.HttpConnectionManager_PASS_THROUGH,
 		LocalReplyConfig:           unknownHost(),
+		MaxRequestHeadersKb:        wrapperspb.UInt32(headers.InnerKiB),
+		CommonHttpProtocolOptions:  &corev3.HttpProtocolOptions{MaxHeadersCount: wrapperspb.UInt32(headers.InnerCount)},
 	})
 	if err != nil {
 		return Resource{}, err

@@ -52,11 +52,8 @@ func (f *refiner) act(route *routev3.Route, r catalog.Rule, lane string) error {
 	if invalid == 500 && targets[len(targets)-1].GetName() == nowhere {
 		action.ClusterNotFoundResponseCode = routev3.RouteAction_INTERNAL_SERVER_ERROR
 	}
-	switch limit := time.Duration(r.GetTimeoutMs()) * time.Millisecond; {
-	case limit > 0:
-		f.view.limitDuration(action, limit)
-	case r.TimeoutMs != nil:
-		action.Timeout, action.MaxStreamDuration = durationpb.New(0), nil
+	if r.TimeoutMs != nil {
+		f.view.limitDuration(action, time.Duration(r.GetTimeoutMs())*time.Millisecond)
 	}
 	if envoy {
 		f.proxyAction(action, r, lane)

@@ -48,6 +48,9 @@ func gatewayRoutes(config *routev3.RouteConfiguration, s *catalog.Service, p *mo
 	if err := envoyRoutes(host, s, p); err != nil || s.Units == nil {
 		return err
 	}
+	if s.Policy != nil && s.Policy.Gateway != nil && s.Policy.Gateway.AllowEscapedSlashes {
+		onlyPlainReads(host)
+	}
 	retry := host.GetRetryPolicy()
 	retry.RetryOn += ",retriable-headers"
 	retry.RetriableHeaders = []*routev3.HeaderMatcher{presence(HeaderCell, true)}

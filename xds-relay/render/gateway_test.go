@@ -50,8 +50,9 @@ func TestAFrontThatIsTooLargeIsReported(t *testing.T) {
 func TestTheNameOfAGatewaysListenerCarriesAnyText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringN(1, 50, -1)
-		want := entrance{netip.MustParseAddrPort("[::]:443"), text.Draw(t, "tls"), text.Draw(t, "jwks"), uint64(rapid.Uint8().Draw(t, "proxies"))}
-		query := url.Values{"tls": {want.tls}, "jwks": {want.jwks}, "proxies": {strconv.FormatUint(want.proxies, 10)}}
+		more := rapid.Uint64Max(63).Draw(t, "more")
+		want := entrance{netip.MustParseAddrPort("[::]:443"), text.Draw(t, "tls"), text.Draw(t, "jwks"), uint64(rapid.Uint8().Draw(t, "proxies")), more}
+		query := url.Values{"tls": {want.tls}, "jwks": {want.jwks}, "proxies": {strconv.FormatUint(want.proxies, 10)}, "more": {strconv.FormatUint(more, 10)}}
 		if got, err := parseEntrance("gateway/[::]:443?" + query.Encode()); got != want || err != nil {
 			t.Fatalf("got %+v, %v, want %+v", got, err, want)
 		}
@@ -59,7 +60,7 @@ func TestTheNameOfAGatewaysListenerCarriesAnyText(t *testing.T) {
 }
 
 func FuzzGatewayListener(f *testing.F) {
-	for _, name := range []string{"gateway/0.0.0.0:1", "gateway/[::]:1?tls=a&jwks=b&proxies=1", "gateway/[::]:1?tls=%ff", "http/127.0.0.1:1"} {
+	for _, name := range []string{"gateway/0.0.0.0:1", "gateway/[::]:1?tls=a&jwks=b&proxies=1&more=63", "gateway/[::]:1?tls=%ff", "http/127.0.0.1:1"} {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {

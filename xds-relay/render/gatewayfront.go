@@ -48,7 +48,7 @@ func Front(services []catalog.Public) ([]Resource, error) {
 			}
 		}
 		for _, path := range s.Policy.Gateway.AllPaths() {
-			r := &routev3.Route{Name: name, Match: below(path), Action: respond(500, ""), TypedPerFilterConfig: filters}
+			r := &routev3.Route{Name: name, Match: below(path), Action: respond(500, ""), TypedPerFilterConfig: filters, Metadata: allowedSpellings(s)}
 			for _, host := range s.Policy.Gateway.Hosts {
 				byHost[host] = append(byHost[host], r)
 			}

@@ -44,8 +44,7 @@ function readers.query(_, headers, source)
   return key
 end
 
-function readers.path(_, headers, source, unitization)
-  local path = headers:get(":path"):match("^[^?]*")
+local function key_in_path(path, source, unitization)
   -- Servlet containers drop a semicolon and the rest of its segment, and some servers ignore case.
   if path:find(";", 1, true) then return nil, "can't be read from a path with a semicolon" end
   local segments = path:gmatch("[^/]+")
@@ -56,6 +55,14 @@ function readers.path(_, headers, source, unitization)
   local key = unescape((segments() or ""):gsub("%+", "%%2B"))
   if is_word(key, unitization) then return nil end
   return key
+end
+
+function readers.path(_, headers, source, unitization)
+  local path = headers:get(":path"):match("^[^?]*")
+  local key, wrong = key_in_path(path, source, unitization)
+  local decoded, escaped = path:gsub("%%2[fF]", "/") -- as some servers read it
+  if escaped > 0 and key_in_path(decoded, source, unitization) ~= key then return nil, "has another key if %2F counts as a slash" end
+  return key, wrong
 end
 
 function readers.claim(handle, headers, source)
@@ -118,6 +125,7 @@ end
 
 function envoy_on_request(handle)
   local headers = handle:headers()
+  if headers:get(":path") == "/.pentad/ready" then return handle:respond({[":status"] = "200"}, "ready\n") end
   local service, name = handle:streamInfo():routeName():match("^(%S+) ?(.*)")
   if not service then return end
   local unitization = unitizations[name]

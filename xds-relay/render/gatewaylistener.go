@@ -14,6 +14,8 @@ import (
 	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	healthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/health_check/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
@@ -27,6 +29,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"pentad.dev/pentad/xds-relay/internal/headers"
 	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
@@ -39,6 +42,15 @@ const (
 	publicSecret, keysCluster = "public", "pentad-jwks"
 )
 
+// filterReady answers the checks of load balancers with 503 while the gateway drains.
+const filterReady = "pentad.ready"
+
+// readiness returns the configuration of filterReady. With byFront, the front's script gives the good answer, so a gateway without routes
+// is not ready.
+func readiness(byFront bool) *healthv3.HealthCheck {
+	return &healthv3.HealthCheck{PassThroughMode: wrapperspb.Bool(byFront), Headers: []*routev3.HeaderMatcher{exactly(":path", "/.pentad/ready")}}
+}
+
 //go:embed gatewayretry.lua
 var retryScript string
 
@@ -49,6 +61,8 @@ type entrance struct {
 	tls, jwks string
 	// proxies is the number of trusted proxies in front of the gateway.
 	proxies uint64
+	// more is the number of further public certificates, up to 63. Beside public.json, their files are public-2.json and so on.
+	more uint64
 }
 
 func parseEntrance(name string) (e entrance, err error) {
@@ -67,6 +81,8 @@ func parseEntrance(name string) (e entrance, err error) {
 			e.tls = values[0]
 		case key == "jwks":
 			e.jwks = values[0]
+		case key == "more":
+			e.more, err = strconv.ParseUint(values[0], 10, 6)
 		case key == "proxies":
 			e.proxies, err = strconv.ParseUint(values[0], 10, 8)
 		default:
@@ -96,15 +112,15 @@ func gatewayListener(name string) (Resource, error) {
 		// With this, Envoy removes the x-envoy headers by which callers could choose retries and timeouts.
 		UseRemoteAddress:  wrapperspb.Bool(true),
 		XffNumTrustedHops: uint32(e.proxies),
-		// The gateway and the service must read the same path.
+		// The gateway and the service must read the same path. filterSpelling decides on escaped slashes.
 		NormalizePath:                wrapperspb.Bool(true),
 		MergeSlashes:                 true,
-		PathWithEscapedSlashesAction: hcmv3.HttpConnectionManager_REJECT_REQUEST,
+		PathWithEscapedSlashesAction: hcmv3.HttpConnectionManager_KEEP_UNCHANGED,
+		MaxRequestHeadersKb:          wrapperspb.UInt32(headers.EdgeKiB),
 		StripTrailingHostDot:         true,
 		RequestHeadersTimeout:        durationpb.New(30 * time.Second),
 		CommonHttpProtocolOptions: &corev3.HttpProtocolOptions{
-			// Some servers read x_pentad_shard as x-pentad-shard.
-			HeadersWithUnderscoresAction: corev3.HttpProtocolOptions_DROP_HEADER,
+			MaxHeadersCount: wrapperspb.UInt32(headers.EdgeCount),
 			// Callers look up the gateway's name again only for a new connection.
 			MaxConnectionDuration:       durationpb.New(10 * time.Minute),
 			MaxConnectionDurationJitter: &typev3.Percent{Value: 25},
@@ -151,6 +167,7 @@ func withoutOurHeaders() *earlyv3.HeaderMutation {
 		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
 			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
 		}}},
+		withoutAliases(),
 		// Every proxy and application behind the gateway would follow the caller's decision to sample a trace.
 		{Action: &mutationv3.HeaderMutation_Remove{Remove: "traceparent"}},
 		{Action: &mutationv3.HeaderMutation_Remove{Remove: "tracestate"}},
@@ -170,6 +187,8 @@ func (e entrance) filters() (all []*hcmv3.HttpFilter, err error) {
 		err = errors.Join(err, failed)
 		return f
 	}
+	all = append(all, named(filterReady, readiness(true)),
+		named(filterSpelling, &luav3.Lua{DefaultSourceCode: inline(spellingScript), ClearRouteCache: wrapperspb.Bool(false)}))
 	if e.jwks != "" {
 		all = append(all, named(filterTokens, e.tokens()))
 	}
@@ -210,12 +229,19 @@ func (e entrance) socket() (*corev3.TransportSocket, error) {
 	if e.tls == "" {
 		return nil, nil
 	}
-	context, err := pack(&tlsv3.DownstreamTlsContext{CommonTlsContext: &tlsv3.CommonTlsContext{
-		AlpnProtocols: []string{"h2", "http/1.1"},
-		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: publicSecret, SdsConfig: &corev3.ConfigSource{
+	// Envoy chooses a certificate by SNI, and the first one if none has that name.
+	common := &tlsv3.CommonTlsContext{AlpnProtocols: []string{"h2", "http/1.1"}}
+	for i := range e.more + 1 {
+		name, file := publicSecret, e.tls
+		if i > 0 {
+			name = fmt.Sprintf("%s-%d", publicSecret, i+1)
+			file = strings.TrimSuffix(e.tls, publicSecret+".json") + name + ".json"
+		}
+		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, &tlsv3.SdsSecretConfig{Name: name, SdsConfig: &corev3.ConfigSource{
 			ResourceApiVersion:    corev3.ApiVersion_V3,
-			ConfigSourceSpecifier: &corev3.ConfigSource_PathConfigSource{PathConfigSource: &corev3.PathConfigSource{Path: e.tls}},
-		}}},
-	}})
+			ConfigSourceSpecifier: &corev3.ConfigSource_PathConfigSource{PathConfigSource: &corev3.PathConfigSource{Path: file}},
+		}})
+	}
+	context, err := pack(&tlsv3.DownstreamTlsContext{CommonTlsContext: common})
 	return &corev3.TransportSocket{Name: "envoy.transport_sockets.tls", ConfigType: &corev3.TransportSocket_TypedConfig{TypedConfig: context}}, err
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"pentad.dev/pentad/xds-relay/internal/headers"
 	"pentad.dev/pentad/xds-relay/telemetry"
 )
 
@@ -70,6 +71,7 @@ func networkListener(name string) (Resource, error) {
 	if err != nil {
 		return Resource{}, err
 	}
+	ready, readyErr := filter(filterReady, readiness(false))
 	filters, filtersErr := proxyFilters(&routerv3.Router{SuppressEnvoyHeaders: true})
 	// gRPC clients can't add headers, but their authority is the service.
 	byAuthority, authorityErr := pack(&earlyv3.HeaderMutation{Mutations: []*mutationv3.HeaderMutation{
@@ -80,22 +82,24 @@ func networkListener(name string) (Resource, error) {
 		": the cluster has no spec.gateways, or doesn't export this service and port as HTTP or gRPC\n")
 	manager, managerErr := reporting(c.reports, telemetry.NetworkGateway, &hcmv3.HttpConnectionManager{
 		StatPrefix:     "network_gateway",
-		HttpFilters:    filters,
+		HttpFilters:    append([]*hcmv3.HttpFilter{ready}, filters...),
 		RouteSpecifier: scopedBy(headerService),
 		EarlyHeaderMutationExtensions: []*corev3.TypedExtensionConfig{
 			{Name: "envoy.http.early_header_mutation.header_mutation", TypedConfig: byAuthority},
 		},
+		MaxRequestHeadersKb:   wrapperspb.UInt32(headers.InnerKiB),
 		RequestHeadersTimeout: durationpb.New(30 * time.Second),
 		StreamIdleTimeout:     durationpb.New(0), // only callers limit calls
 		// Behind a load balancer, only new connections reach a new gateway.
 		CommonHttpProtocolOptions: &corev3.HttpProtocolOptions{
 			MaxConnectionDuration: durationpb.New(10 * time.Minute), MaxConnectionDurationJitter: &typev3.Percent{Value: 25},
+			MaxHeadersCount: wrapperspb.UInt32(headers.InnerCount),
 		},
 		UpgradeConfigs:             []*hcmv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
 		ServerHeaderTransformation: hcmv3.HttpConnectionManager_PASS_THROUGH,
 		LocalReplyConfig:           unknown,
 	})
-	if err := errors.Join(filtersErr, authorityErr, managerErr); err != nil {
+	if err := errors.Join(readyErr, filtersErr, authorityErr, managerErr); err != nil {
 		return Resource{}, err
 	}
 	callers := &listenerv3.FilterChainMatch{}

@@ -45,6 +45,9 @@ class HTTP(http.server.BaseHTTPRequestHandler):
             self.begin(101, {"connection": "upgrade", "upgrade": "websocket"})
             for line in self.rfile:
                 self.wfile.write(line)
+        elif how == "events":
+            self.begin(200, {"content-type": "text/event-stream", "connection": "close"})
+            self.rfile.read()  # until Envoy closes the connection
         elif "x-pentad-deadline" not in self.headers:
             self.answer(200, "read")
         elif how == "pass-on":

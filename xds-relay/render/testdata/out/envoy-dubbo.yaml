@@ -48,6 +48,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       use_downstream_protocol_config:
         http_protocol_options: {}
         http2_protocol_options: {}
@@ -95,6 +96,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       use_downstream_protocol_config:
         http_protocol_options: {}
         http2_protocol_options: {}

@@ -9,6 +9,8 @@ resources:
     - name: envoy.filters.network.http_connection_manager
       typed_config:
         '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+        common_http_protocol_options:
+          max_headers_count: 1100
         http_filters:
         - disabled: true
           name: pentad.rate
@@ -74,6 +76,7 @@ resources:
                 typed_config:
                   '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
                   expression: response.code_details.contains('drop_overload') && !xds.cluster_name.contains('|shed=')
+        max_request_headers_kb: 96
         scoped_routes:
           name: services
           rds_config_source:
@@ -162,6 +165,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       use_downstream_protocol_config:
         http_protocol_options: {}
         http2_protocol_options: {}

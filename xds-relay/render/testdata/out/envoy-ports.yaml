@@ -134,6 +134,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -174,6 +176,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -214,6 +217,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       use_downstream_protocol_config:
         http_protocol_options: {}
         http2_protocol_options: {}
@@ -255,6 +259,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       use_downstream_protocol_config:
         http_protocol_options: {}
         http2_protocol_options: {}

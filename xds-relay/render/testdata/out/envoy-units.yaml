@@ -118,6 +118,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -164,6 +165,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -210,6 +212,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -256,6 +259,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -302,6 +306,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -348,6 +353,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -394,6 +400,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:

@@ -46,6 +46,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -399,6 +400,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:

@@ -48,6 +48,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -94,6 +95,7 @@ resources:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
       common_http_protocol_options:
         idle_timeout: 4s
+        max_headers_count: 1100
       explicit_http_config:
         http_protocol_options: {}
   upstream_connection_options:
@@ -353,10 +355,10 @@ resources:
       typed_config:
         '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
         common_http_protocol_options:
-          headers_with_underscores_action: DROP_HEADER
           max_connection_duration: 600s
           max_connection_duration_jitter:
             value: 25
+          max_headers_count: 1000
         early_header_mutation_extensions:
         - name: envoy.http.early_header_mutation.header_mutation
           typed_config:
@@ -370,6 +372,10 @@ resources:
             - remove_on_match:
                 key_matcher:
                   prefix: x-pentad-
+            - remove_on_match:
+                key_matcher:
+                  safe_regex:
+                    regex: x_http[-_]method[-_]override|x-http_method[-_]override|x-http-method_override|x_http[-_]method|x-http_method|x_method[-_]override|x-method_override|x_original[-_]url|x-original_url|x_rewrite[-_]url|x-rewrite_url|x-pentad-.*_.*|x_pentad[-_].*|x-pentad_.*|x-envoy-.*_.*|x_envoy[-_].*|x-envoy_.*|x-forwarded-.*_.*|x_forwarded[-_].*|x-forwarded_.*|x_real[-_]ip|x-real_ip|content_length|content_type|transfer_encoding
             - remove: traceparent
             - remove: tracestate
             - append:
@@ -378,6 +384,50 @@ resources:
                   key: x-pentad-service
                   value: _front
         http_filters:
+        - name: pentad.ready
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.health_check.v3.HealthCheck
+            headers:
+            - name: :path
+              string_match:
+                exact: /.pentad/ready
+            pass_through_mode: true
+        - name: pentad.spelling
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+            clear_route_cache: false
+            default_source_code:
+              inline_string: |
+                -- Makes the gateway and the service read the same path and headers. The metadata of the front's route says what the service allows.
+
+                -- Returns what is wrong with a path, if anything.
+                local function fault_of(path, slashes)
+                  if path:find("%%5[cC]") then return "the path has %5C" end
+                  local decoded, escaped = path:gsub("%%2[fF]", "/")
+                  if escaped == 0 then return nil end
+                  if not slashes then return "the path has %2F, and the service's policy lacks spec.gateway.allowEscapedSlashes" end
+                  -- A server that decodes first would leave the public paths. Servlet containers read ..; as .. too.
+                  decoded = decoded:gsub("%%2[eE]", "."):gsub("%%3[bB]", ";") .. "/"
+                  if decoded:find("/%.%.?[/;]") then return "the path has . or .. between escaped slashes" end
+                end
+
+                function envoy_on_request(handle)
+                  local headers = handle:headers()
+                  local path = (headers:get(":path") or ""):match("^[^?]*")
+                  local wrong = path:find("%", 1, true) and fault_of(path, handle:metadata():get("slashes"))
+                  if wrong then return handle:respond({[":status"] = "400", ["content-type"] = "text/plain"}, "pentad: " .. wrong .. "\n") end
+
+                  local odd = {}
+                  for name in pairs(headers) do
+                    if name:find("_", 1, true) then odd[name] = true end
+                  end
+                  if not next(odd) then return end
+                  local allowed = handle:metadata()
+                  local underscores, key = allowed:get("underscores"), allowed:get("key") or ""
+                  for name in pairs(odd) do
+                    if not underscores or name ~= key and name:gsub("_", "-") == key:gsub("_", "-") then headers:remove(name) end
+                  end
+                end
         - name: pentad.tokens
           typed_config:
             '@type': type.googleapis.com/envoy.extensions.filters.http.jwt_authn.v3.JwtAuthentication
@@ -480,9 +530,10 @@ resources:
                 typed_config:
                   '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
                   expression: response.code_details.contains('drop_overload') && !xds.cluster_name.contains('|shed=')
+        max_request_headers_kb: 60
         merge_slashes: true
         normalize_path: true
-        path_with_escaped_slashes_action: REJECT_REQUEST
+        path_with_escaped_slashes_action: KEEP_UNCHANGED
         request_headers_timeout: 30s
         scoped_routes:
           name: services

@@ -46,6 +46,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -90,6 +92,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -312,6 +316,7 @@ resources:
           max_connection_duration: 600s
           max_connection_duration_jitter:
             value: 25
+          max_headers_count: 1100
         early_header_mutation_extensions:
         - name: envoy.http.early_header_mutation.header_mutation
           typed_config:
@@ -323,6 +328,14 @@ resources:
                   key: x-pentad-service
                   value: '%REQ(:authority)%'
         http_filters:
+        - name: pentad.ready
+          typed_config:
+            '@type': type.googleapis.com/envoy.extensions.filters.http.health_check.v3.HealthCheck
+            headers:
+            - name: :path
+              string_match:
+                exact: /.pentad/ready
+            pass_through_mode: false
         - disabled: true
           name: pentad.rate
           typed_config:
@@ -388,6 +401,7 @@ resources:
                 typed_config:
                   '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
                   expression: response.code_details.contains('drop_overload') && !xds.cluster_name.contains('|shed=')
+        max_request_headers_kb: 96
         request_headers_timeout: 30s
         scoped_routes:
           name: services

@@ -44,6 +44,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:

@@ -102,6 +102,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -146,6 +148,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -190,6 +194,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -234,6 +240,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -272,6 +280,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -310,6 +320,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -348,6 +360,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
@@ -386,6 +400,8 @@ resources:
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       '@type': type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      common_http_protocol_options:
+        max_headers_count: 1100
       explicit_http_config:
         http2_protocol_options: {}
   upstream_connection_options:
