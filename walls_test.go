@@ -50,7 +50,7 @@ var walls = []wall{
 	{"federation/sim", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev/sample"}},
 	{"federation/registries", []string{"federation/feed", "federation/model", "crds"}},
 	{"federation/stores", []string{"federation/feed", "federation/model", "crds", "unitization/fence", "unitization/switchover"}},
-	{"federation/controller", []string{"federation/survey", "federation/internal/conditions", "federation/registries", "federation/stores", "federation/intent", "federation/feed", "federation/model", "crds", "unitization"}},
+	{"federation/controller", []string{"federation/survey", "federation/internal/conditions", "federation/internal/outage", "federation/registries", "federation/stores", "federation/intent", "federation/feed", "federation/model", "crds", "unitization"}},
 	{"federation/shifts", []string{"federation/internal", "federation/intent", "federation/feed", "federation/load", "crds"}},
 	{"federation/server", []string{"federation", "crds", "process", "unitization"}},
 	{"unitization", []string{"unitization", "process/backoff", "process/peering"}},

@@ -29,9 +29,11 @@ const (
 	ShopSlowWrite = "/carts/slowly"
 )
 
+// ShopService is the name of the service in Python.
+const ShopService = "carts"
+
 const (
-	shopService = "carts"
-	shopPort    = "http"
+	shopPort = "http"
 	// The first unit has the lower half of the shards, and a standby cell. The second has the upper half.
 	movingUnit, stayingUnit = "wz01", "wz02"
 )
@@ -142,7 +144,7 @@ func (s *Shop) unitization() *v1alpha1.Unitization {
 		Shards: ShopShards, Isolation: v1alpha1.IsolationStop, Guard: true,
 		Key:        &v1alpha1.ShardingKey{Header: ShopHeader, Function: v1alpha1.KeyLastDigits},
 		KeySources: []v1alpha1.KeySource{{Cookie: ShopCookie}},
-		Services:   []v1alpha1.ServiceBinding{{Name: shopService, Reads: []string{"GET " + ShopRead}}},
+		Services:   []v1alpha1.ServiceBinding{{Name: ShopService, Reads: []string{"GET " + ShopRead}}},
 		Units: []v1alpha1.Unit{{
 			Name: movingUnit, Shards: []v1alpha1.ShardRange{{From: 0, To: ShopShards/2 - 1}},
 			Cells: []v1alpha1.Cell{{Center: s.Home.Center}, {Center: s.Standby.Center, Standby: true}},
@@ -165,8 +167,8 @@ func (s *Site) declareShop(ctx context.Context) error {
 	}
 	defer c.Close()
 	options := metav1.ApplyOptions{FieldManager: fieldManager, Force: true}
-	policy := &v1alpha1.ServicePolicy{ObjectMeta: metav1.ObjectMeta{Name: shopService}, Spec: v1alpha1.ServicePolicySpec{
-		Service: shopService, Gateway: &v1alpha1.GatewayRoutes{Hosts: []string{ShopHost}, Paths: []string{"/carts"}, Port: shopPort},
+	policy := &v1alpha1.ServicePolicy{ObjectMeta: metav1.ObjectMeta{Name: ShopService}, Spec: v1alpha1.ServicePolicySpec{
+		Service: ShopService, Gateway: &v1alpha1.GatewayRoutes{Hosts: []string{ShopHost}, Paths: []string{"/carts"}, Port: shopPort},
 	}}
 	return atLevel(ctx, func() error {
 		if _, err := c.Unitizations().Apply(ctx, s.shop.unitization(), options); err != nil {

@@ -30,8 +30,8 @@ func (s *Site) layShop() (err error) {
 	if s.shop, err = placeShop(s.estate); err != nil {
 		return err
 	}
-	s.shop.Journal = s.path("records", shopService+".writes")
-	script := s.path("config", shopService+".py")
+	s.shop.Journal = s.path("records", ShopService+".writes")
+	script := s.path("config", ShopService+".py")
 	if err := process.ReplaceFile(script, cartsScript, 0o644); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (s *Site) layShop() (err error) {
 
 // layShopCell configures an instance with its sidecar and its Envoy.
 func (s *Site) layShopCell(cell *ShopCell, script string) error {
-	instance := fmt.Sprintf("%s-%s-%s", shopService, cell.Unit, cell.Center)
+	instance := fmt.Sprintf("%s-%s-%s", ShopService, cell.Unit, cell.Center)
 	folder := s.path("state", instance)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (s *Site) layShopCell(cell *ShopCell, script string) error {
 		return err
 	}
 	spec := Spec{Name: name, Role: RoleInbound, Place: cell.Place, Binary: s.cfg.Shop.Envoy, dir: folder, envoyAdmin: at[adminListener]}
-	return errors.Join(s.addEnvoy(spec, text, nil), s.Registry(cell.Center).addHTTP(shopService, ShopRead, registryInstance{
+	return errors.Join(s.addEnvoy(spec, text, nil), s.Registry(cell.Center).addHTTP(ShopService, ShopRead, registryInstance{
 		Name: instance, Address: loopback, Ports: map[string]int{shopPort: int(netip.MustParseAddrPort(cell.link).Port())},
 		Weight: 1, State: Ready, Unit: cell.Unit,
 	}))
@@ -108,7 +108,7 @@ func (s *Site) laySidecar(cell *ShopCell, folder string) error {
 	return s.add(Spec{Name: cell.Sidecar, Role: RoleSidecar, Place: cell.Place, Listeners: listeners, dir: folder}, sidecarConfig{
 		"relays": s.Relays(cell.Center), "dataDir": s.path("state", cell.Sidecar), "certificates": certs,
 		"listen": map[string]string{"socket": sidecarSocket, "admin": at[adminListener]},
-		"guard":  map[string]string{"service": shopService, "writeLimit": "1s"},
+		"guard":  map[string]string{"service": ShopService, "writeLimit": "1s"},
 	})
 }
 

@@ -117,6 +117,9 @@ func writeServices(out io.Writer, all *answers.Services, query client.ServiceQue
 
 // writeUnknown says which clusters an answer lacks.
 func writeUnknown(out io.Writer, about answers.About) {
+	if about.Leaderless {
+		fmt.Fprintf(out, "\nServer %s knows no leader, so this may be old. Ask a server in another region.\n", about.Server)
+	}
 	if len(about.Unknown) > 0 {
 		fmt.Fprintf(out, "Server %s has never got anything from these clusters, so what they export is missing: %s\n", about.Server,
 			plain.Few(about.Unknown, 2*shownClusters))

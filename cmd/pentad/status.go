@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
@@ -25,16 +26,17 @@ func newStatusCommand() *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "status [ADMIN-HOST:PORT ...]",
-		Short: "Show whether writes go on, and the state of servers, relays, agents and clusters",
-		Long: `Show the state of servers, relays and agents. The first line says whether writes go on, and how many more voters may be lost.
-The command needs no leader.
+		Short: "Show whether users can write, and the state of servers, relays, agents and clusters",
+		Long: `Show the state of servers, relays and agents. It begins with the users who can't write and the services that fail, since when, and what
+to do. The line "control plane" says whether the servers accept changes, and how many more voters may be lost. The command needs no leader.
 
 It reads the admin pages whose addresses you give. With --kubeconfig or --context, it asks each server in the kubeconfig. Otherwise it reads the
 admin pages of the estate in --data, or, if there is none, asks the servers in $KUBECONFIG. It also lists the processes that
-don't answer within two seconds; then the exit status is 1. It doesn't say whether writes go on: scripts read "writes" for that.
+don't answer within two seconds; then the exit status is 1. That status says nothing about outages.
 
-With -o json or -o yaml, "verdicts" has the first line for each Raft cluster whose servers answered, with "writes": yes, no or
-unknown. "servers", "relays" and "agents" have the status that each process reports, and "noAnswer" has the others.`,
+With -o json or -o yaml, "outages" lists what fails for users. "verdicts" has the line "control plane" for each Raft cluster whose servers
+answered, with "writes": yes, no or unknown.
+"servers", "relays" and "agents" have the status that each process reports, and "noAnswer" has the others.`,
 		RunE: func(cmd *cobra.Command, addresses []string) error {
 			if file := cli.KubeconfigOf(cmd).File; file != "" && len(addresses) > 0 {
 				return process.Usagef("--kubeconfig: %q can't be combined with addresses: give one or the other", file)
@@ -64,6 +66,7 @@ unknown. "servers", "relays" and "agents" have the status that each process repo
 
 // estateStatus is the answer of pentad status.
 type estateStatus struct {
+	Outages  answers.Outages  `json:"outages"`
 	Verdicts []verdict        `json:"verdicts"`
 	Servers  []*server.Status `json:"servers"`
 	Relays   []*relay.Status  `json:"relays"`
@@ -79,7 +82,7 @@ type noAnswer struct {
 
 // statusOf sorts the pages by their kind. No list is nil, so that scripts can loop over each.
 func statusOf(pages []page) estateStatus {
-	s := estateStatus{verdicts(pages), []*server.Status{}, []*relay.Status{}, []*agents.Status{}, []noAnswer{}}
+	s := estateStatus{outagesOf(pages), verdicts(pages), []*server.Status{}, []*relay.Status{}, []*agents.Status{}, []noAnswer{}}
 	for _, p := range pages {
 		switch {
 		case p.err != nil:
@@ -96,6 +99,9 @@ func statusOf(pages []page) estateStatus {
 }
 
 func showStatus(out io.Writer, all []page) error {
+	if bestInformed(all) != nil {
+		writeOutages(out, outagesOf(all), time.Now())
+	}
 	writeVerdict(out, all)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	writeServers(table, all)

@@ -22,14 +22,22 @@ func bestInformed(all []page) (knows *server.Status) {
 		if p.server == nil || p.err != nil {
 			continue
 		}
-		if p.server.Raft.State == "leader" {
-			return p.server
-		}
-		if knows == nil || p.server.Revision > knows.Revision {
+		if knows == nil || slices.Compare(standing(p.server), standing(knows)) > 0 {
 			knows = p.server
 		}
 	}
 	return knows
+}
+
+// standing orders servers: first those that know a leader, by its term, and the leader before its followers; then by revision.
+func standing(s *server.Status) []uint64 {
+	switch {
+	case s.Raft.State == "leader":
+		return []uint64{s.Raft.Term, 2, s.Revision}
+	case s.Raft.Leader != "":
+		return []uint64{s.Raft.Term, 1, s.Revision}
+	}
+	return []uint64{0, 0, s.Revision}
 }
 
 // writeDrains writes which centers are drained, and what is left there.

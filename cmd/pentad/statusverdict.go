@@ -48,7 +48,7 @@ func verdicts(pages []page) []verdict {
 	return all
 }
 
-// writeVerdict writes the most important line first: whether writes go on, which voters are missing, and how many more may be lost.
+// writeVerdict writes whether the servers accept writes, which voters are missing, and how many more may be lost.
 func writeVerdict(out io.Writer, pages []page) {
 	clusters := verdicts(pages)
 	for _, v := range clusters {
@@ -56,7 +56,7 @@ func writeVerdict(out io.Writer, pages []page) {
 		if len(clusters) > 1 {
 			of = fmt.Sprintf("cluster %s (%s): ", v.Cluster, strings.Join(v.Servers, ", "))
 		}
-		fmt.Fprintf(out, "%s%s\n", of, v.Message)
+		fmt.Fprintf(out, "control plane: %s%s\n", of, v.Message)
 	}
 	if len(clusters) > 1 {
 		fmt.Fprintln(out, "These servers are not of one estate: one of the clusters is from before a restore, or is a copy. Stop its servers.")

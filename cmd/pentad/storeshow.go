@@ -72,7 +72,11 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 		if s.Degraded != "" {
 			replication += ",Degraded"
 		}
-		rows = append(rows, []string{s.Name, driverOf(s), replication, s.Primary, s.State, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
+		state := s.State
+		if o := s.Outage; o != nil && o.Reason != answers.OutageMoving {
+			state, red = outageWord(o), append(red, s.Name+": "+o.Message+": "+o.Remedy)
+		}
+		rows = append(rows, []string{s.Name, driverOf(s), replication, s.Primary, state, up, lag, cmp.Or(s.Light, "none"), s.Switchover})
 		for _, line := range maintenanceLines(s) {
 			red = append(red, s.Name+": "+line)
 		}
@@ -86,10 +90,20 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 	_ = writeNotes(b, red)
 }
 
+func outageWord(o *answers.Outage) string {
+	if o.Unknown {
+		return "UNKNOWN"
+	}
+	return "NO WRITES"
+}
+
 func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 	plain.Line(b, "%s: %s, %s, %s, primary %s, token %s", s.Name, driverOf(s.Store), s.Replication, s.State, s.Primary, cmp.Or(s.Token, "0"))
-	for _, m := range s.Members {
-		if s.State == string(v1alpha1.StoreOpen) && m.Center == s.Primary && (m.State == answers.MemberClosed || m.State == answers.MemberDown) {
+	if o := s.Outage; o != nil {
+		plain.Line(b, "%s since %s: %s.", outageWord(o), plain.Date(o.Since), o.Message)
+	}
+	for _, m := range s.Members { // servers of level 4 report no outage
+		if s.Outage == nil && s.State == string(v1alpha1.StoreOpen) && m.Center == s.Primary && (m.State == answers.MemberClosed || m.State == answers.MemberDown) {
 			plain.Line(b, "NO WRITES: the primary should be open, but it is %s. Its checks say why.", m.State)
 		}
 	}

@@ -12,6 +12,8 @@ type About struct {
 	Revision uint64 `json:"revision,string"`
 	// Unknown are declared clusters from which the server has never got anything: what they export is missing in the answer.
 	Unknown []string `json:"unknown,omitempty"`
+	// Leaderless is true if the server knows no leader, so the declared objects and the owners in the answer may be old.
+	Leaderless bool `json:"leaderless,omitempty"`
 }
 
 // Services is the answer of /v1/services: one page of services, sorted by name.
@@ -41,7 +43,7 @@ type Summary struct {
 
 // Problem is something that an operator should look at.
 type Problem struct {
-	// Reason is for programs: one of the constants below.
+	// Reason is for programs: one of the constants below, or the reason of an Outage.
 	Reason string `json:"reason"`
 	// Message says what is wrong, and where it helps what to do.
 	Message string `json:"message"`

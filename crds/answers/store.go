@@ -36,6 +36,8 @@ type Store struct {
 	Primary    string `json:"primary"`
 	Token      string `json:"token,omitempty"`
 	Switchover string `json:"switchover,omitempty"`
+	// Outage says why the store takes no writes, or may take none, whatever its State.
+	Outage *Outage `json:"outage,omitempty"`
 	// Degraded says why a Synchronous store may have acknowledged writes that only its primary has.
 	Degraded string `json:"degraded,omitempty"`
 	// Light is the worst light of the checks. It is empty for the driver webhook, which has no precheck.

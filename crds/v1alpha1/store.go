@@ -155,7 +155,7 @@ type StoreStatus struct {
 	// withoutStandby says that the primary of a degraded store waits for no standby.
 	// +optional
 	WithoutStandby bool `json:"withoutStandby,omitempty"`
-	// conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
+	// conditions has Ready and Writable. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
 	// the members have keepers, and KeepersInCharge after the first maintenance.
 	// +optional
 	// +listType=map

@@ -52,8 +52,8 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 	ValidateReferences: validateStoreReferences,
 	ValidateDelete:     validateStoreDelete,
 
-	Ready:    storeReady,
-	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses, ConditionKeepersInCharge},
+	Ready:    func(s *Store) readiness { return ifWritable(s.Status.Conditions, storeReady(s)) },
+	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses, ConditionKeepersInCharge, ConditionWritable},
 
 	Feed: toAgentsAndRelays,
 

@@ -219,7 +219,7 @@ type UnitizationStatus struct {
 	// +optional
 	// +listType=atomic
 	Wanted []string `json:"wanted,omitempty"`
-	// conditions has Ready.
+	// conditions has Ready, and Writable once the leader has judged the reports about its cells and stores.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -29,7 +29,8 @@ var unitizationKind = &description[*Unitization, UnitizationSpec, UnitizationSta
 	ValidateReferences: validateUnitizationReferences,
 	ValidateDelete:     validateUnitizationDelete,
 
-	Ready: unitizationReady,
+	Ready:    func(u *Unitization) readiness { return ifWritable(u.Status.Conditions, unitizationReady(u)) },
+	Reported: []string{ConditionWritable},
 
 	Feed: toAgentsAndRelays,
 
@@ -107,7 +108,7 @@ func movers(ranges []OwnedRange) string {
 	return few(names, func(name string) string { return name })
 }
 
-// unitizationReady reports whether every shard accepts writes.
+// unitizationReady reports whether the ownership map lets every shard accept writes.
 func unitizationReady(unitization *Unitization) readiness {
 	if shards := frozen(unitization.Status.Ranges); shards != unset {
 		return notReady("Frozen", "shards "+shards+" take reads only; switchovers that move shards: "+

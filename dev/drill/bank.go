@@ -78,6 +78,7 @@ func (b *bank) story() []step {
 	}
 	if b.cfg.Plant == "" { // a planted fault has shown by now, and these steps need permits
 		steps = append(steps, []step{
+			{"outage", "the primaries' region is cut off and nobody moves them: the status must say so", b.storeOutage},
 			{"leader", "SIGKILL of the Raft leader in the middle of planned switchovers", b.killLeaders},
 			{"agent", "SIGKILL of the primaries' agent, which they outlive; then of their relay, until their permits have ended", b.killAgent},
 			{"reload", "SIGKILL of the primaries' keepers, and then a reload; the databases go on", b.replaceKeepers},

@@ -41,6 +41,8 @@ type transfers struct {
 
 	mu  sync.Mutex
 	all []oracle.Transfer
+	// broken has an entry for each connection of an application that failed, also if it reached no member.
+	broken []oracle.Transfer
 	// errors has the last error of an application, by store.
 	errors map[string]error
 }
@@ -51,13 +53,14 @@ func (r *transfers) add(t oracle.Transfer) {
 	r.all = append(r.all, t)
 }
 
-func (r *transfers) failed(store string, err error) {
+func (r *transfers) failed(store, client string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.errors == nil {
 		r.errors = map[string]error{}
 	}
 	r.errors[store] = err
+	r.broken = append(r.broken, oracle.Transfer{Store: store, Client: client, Start: record.Now()})
 }
 
 func (r *transfers) lastError(store string) string {
@@ -133,7 +136,7 @@ func (c teller) run(ctx context.Context) {
 	defer c.db.Close()
 	for ctx.Err() == nil {
 		if err := c.session(ctx); !c.stubborn {
-			c.transfers.failed(c.store.Name, err)
+			c.transfers.failed(c.store.Name, c.name, err)
 		}
 		_ = pause(ctx, about(connectEvery))
 	}

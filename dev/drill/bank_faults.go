@@ -122,6 +122,16 @@ func (b *bank) healRegion(ctx context.Context) error {
 	return b.awaitWhole(ctx)
 }
 
+func (b *bank) storeOutage(ctx context.Context) error {
+	if err := b.outage(ctx, b.regionOf(b.primary)); err != nil {
+		return err
+	}
+	if _, err := b.awaitWrites(ctx); err != nil {
+		return err
+	}
+	return b.awaitWhole(ctx)
+}
+
 // killLeaders runs one planned switchover for each phase, and kills the leader in that phase.
 func (b *bank) killLeaders(ctx context.Context) error {
 	phases := []v1alpha1.SwitchoverPhase{

@@ -39,6 +39,7 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 	if d.bank != nil {
 		history.Bank, in.Load.Transfers = d.bank.history(), transfersPerSecond
 	}
+	history.Reported = d.reported(history)
 	in.History, in.Bounds, in.Strict = history, d.cfg.Bounds, d.cfg.Strict
 	in.Verdict = oracle.Judge(history, d.cfg.Bounds)
 	in.Version, in.Started, in.Began, in.Ended = d.cfg.Version, d.started, d.began, ended

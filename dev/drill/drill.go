@@ -14,6 +14,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/dev/drill/agreement"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
 )
@@ -42,6 +43,8 @@ type Drill struct {
 	clients map[string]*oracle.ClientLife
 	files   map[string]string
 	gone    chan string
+	// looks belongs to watchOutages until that has ended.
+	looks []agreement.Look
 
 	writePause  time.Duration // between the writes of one writer of intent
 	quickWrites atomic.Bool
@@ -203,6 +206,7 @@ func (d *Drill) hold(ctx context.Context) error {
 	}
 	d.began = record.Now()
 	watch("records of the load generators", d.follow)
+	watch("outages", d.watchOutages)
 	writing, stopWriting := context.WithCancel(watching)
 	defer stopWriting()
 	var written sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 )
@@ -23,6 +24,7 @@ type status struct {
 	} `json:"raft"`
 	Feeds     map[string]oracle.FeedState `json:"feeds"`
 	Resources oracle.FeedState            `json:"resources"`
+	Outages   *answers.Outages            `json:"outages"`
 }
 
 func (d *Drill) status(ctx context.Context, name string, timeout time.Duration) (status, error) {

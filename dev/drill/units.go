@@ -30,6 +30,7 @@ func (d *Drill) unitSteps(stopWriting func()) []step {
 		{"restart", "region " + victim + " is back, with its old primaries and clients, and takes its units back", d.regionBack},
 		{"cut", "the network of region " + victim + " is cut while its processes run; then a Disaster switchover", d.cutRegion},
 		{"heal", "the cut heals", d.heal},
+		{"outage", "region " + victim + " is cut off and nobody moves its units: the status must say so", d.unitOutage},
 	}
 	if d.shop != nil {
 		steps = append(steps, step{"guards", "the service in Python moves while handlers outlive their callers, and its guard hangs or dies", d.failGuards})
@@ -249,6 +250,13 @@ func (d *Drill) heal(ctx context.Context) error {
 		return err
 	}
 	return d.baseline(ctx)
+}
+
+func (d *Drill) unitOutage(ctx context.Context) error {
+	if err := d.outage(ctx, d.victim()); err != nil {
+		return err
+	}
+	return d.expectWritten(ctx, quietFor, "every shard takes writes again")
 }
 
 // allBackAtBaseline waits until everything is as declared, and compares.

@@ -32,6 +32,9 @@ type story struct {
 	endpoints int
 	// joined has the serial number of the certificate with which each agent and relay has joined.
 	joined map[string]string
+	// watch has what the servers have reported, and leaving is when the cluster meshed began to leave.
+	watch   *statusWatch
+	leaving time.Time
 }
 
 const (
@@ -72,6 +75,7 @@ func TestClusters(t *testing.T) {
 		fmt.Printf("\nWho answered each client, how many of its calls failed, and the longest time without an answer\n"+
 			"(* the client itself was down for a while):\n\n%s\n", s.Table(time.Now()))
 	}()
+	defer s.watchStatus()()
 
 	s.phase("steady", nil, func() { s.catalog(s.api, s.endpoints, nil) })
 	s.phase("scale", promises{rerouted: s.in(remote)}, s.scale)
@@ -84,9 +88,11 @@ func TestClusters(t *testing.T) {
 	s.phase("killed", promises{interrupted: s.in(remote), gone: s.in(hangzhou...)}, s.killRegion)
 	s.phase("back", promises{rerouted: s.in(remote), gone: s.in(hangzhou...)}, s.restartRegion)
 	conformance.Wait()
+	s.phase("outage", promises{gone: s.all}, s.outage)
 	s.phase("upgrade", nil, s.upgrade)
 	s.phase("renewal", nil, s.renew)
 	s.lacksIstio(meshless)
+	s.leaving = time.Now()
 	s.phase("leave", promises{gone: s.in(meshed)}, s.leave)
 }
 
@@ -111,7 +117,7 @@ const (
 	rerouted
 	// interrupted: calls fail, but for no longer than away.
 	interrupted
-	// gone: the client is down, or its cluster has left.
+	// gone: the client is down, its cluster has left, or the service has no endpoint for it.
 	gone
 )
 

@@ -49,6 +49,13 @@ func (r *Record) Add(client string, c Call) {
 	r.calls[client] = append(r.calls[client], c)
 }
 
+// Calls returns the calls of a client, in the order of their ends.
+func (r *Record) Calls(client string) []Call {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.calls[client])
+}
+
 // Seen is what a client saw in a phase.
 type Seen struct {
 	// Answers counts the calls that were answered, by cluster.

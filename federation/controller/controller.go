@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent"
@@ -63,6 +64,8 @@ type Config struct {
 	Serving func() survey.Serving
 	// Stores returns what this server knows about the members of all Stores. If it is nil, prechecks and measurements are not reported.
 	Stores func(v1alpha1.Lookup) []stores.Evidence
+	// Outages returns whose calls fail. If it is nil, the condition Writable is not reported.
+	Outages func(v1alpha1.Lookup) *answers.Outages
 	// DataPlanes says which parts of policies data planes can't follow.
 	DataPlanes v1alpha1.DataPlanes
 	// Feeds holds the clusters' feeds, which include the agents' reports.
@@ -124,6 +127,9 @@ func New(cfg Config) (*Controller, error) {
 	}
 	if cfg.Stores == nil {
 		cfg.Stores = func(v1alpha1.Lookup) []stores.Evidence { return nil }
+	}
+	if cfg.Outages == nil {
+		cfg.Outages = func(v1alpha1.Lookup) *answers.Outages { return nil }
 	}
 	return &Controller{cfg: cfg}, nil
 }

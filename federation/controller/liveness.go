@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/outage"
 )
 
 const (
@@ -55,6 +56,8 @@ func (l *leadership) watchClusters(ctx context.Context) {
 			if view.Level() >= v1alpha1.ServedLevel && l.cfg.Serving != nil {
 				observed = append(observed, servedObservations(view.Lookup(), l.cfg.Serving())...)
 			}
+			present := l.cfg.Machine.View().Lookup() // the servers took a while to answer
+			observed = append(outage.Observations(present, l.cfg.Outages(present)), observed...)
 			if due := reporter.Report(now, observed); len(due) > 0 {
 				l.propose(ctx, []proposal{reportProposal(due)})
 			}

@@ -41,6 +41,7 @@
 //   - A Switchover that ends while its cells have no ready instance is not Ready.
 //   - metadata.ownerReferences take effect when an owner is deleted.
 //   - Store.spec: maintenance, and the condition KeepersInCharge.
+//   - The condition Writable of Unitizations and Stores.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.
 //
 // All new features of a release have the same, next level.

@@ -82,6 +82,7 @@ type Core struct {
 	controller *controller.Controller
 	// controllers are those of the kinds that act.
 	controllers reconcile.Controllers
+	outageWatch outageWatch
 }
 
 // base holds what every part of a server uses.

@@ -19,6 +19,7 @@ func (s *Core) openController() (err error) {
 		Unserved:  s.unserved,
 		Conflicts: s.ports.byCluster, Unreachable: s.unreachablePolicies, Refused: s.refusedMessages, DataPlanes: s.config.DataPlanes,
 		Stores: s.evidence, Serving: s.serving, Overlaps: s.ports.overlaps,
+		Outages: s.outages,
 	})
 	return err
 }

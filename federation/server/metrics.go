@@ -15,6 +15,9 @@ const thereWithin = 2 * time.Second
 // silentAfter is how long a cluster's agent must be silent for the metrics to count the cluster as silent.
 const silentAfter = 5 * time.Second
 
+// maxOutageSeries limits the outages that have a series. Those of Unitizations and Stores come first.
+const maxOutageSeries = 1000
+
 // statusMetrics collects the metrics of a server. They are read from its status on each scrape.
 type statusMetrics struct {
 	status func() Status
@@ -57,6 +60,8 @@ var (
 	gaugeBackup     = number("server_backup_timestamp_seconds", "When this process last sent a whole backup, unix time; 0: never.")
 	gaugeExpiry     = number("server_certificate_expiry_timestamp_seconds", "When a certificate ends, unix time.", "certificate")
 
+	gaugeOutages = number("server_outages", "1 for each Unitization, Store or service that fails, or may fail; only at the leader.", "kind", "name", "reason")
+
 	gaugeStoreChecks = number("server_store_checks", "Checks of a store with keepers, by light.", "store", "light")
 	gaugeStoreLag    = number("server_store_lag_seconds", "The age of the oldest write that a standby lacks; only while it is up.", "store", "member")
 	gaugeStoreCare   = number("server_store_maintenance_timestamp_seconds", "When the maintenance of a member began, unix time.", "store", "member", "state")
@@ -70,7 +75,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 		gaugeHasLeader, gaugeLeaderless, gaugeEnrolled, gaugeDiskFull, gaugeVotersAll, gaugeVotersHere, gaugeBehind, gaugeFeedsAll,
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
 		gaugeShifts, gaugeObjects, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
-		gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost,
+		gaugeOutages, gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost,
 	} {
 		out <- d
 	}
@@ -96,6 +101,15 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 		gauge(gaugeVotersHere, float64(here))
+	}
+	if s.Raft.State == "leader" && s.Outages != nil {
+		seen := map[[3]string]bool{}
+		for _, o := range s.Outages.List {
+			if labels := [3]string{o.Kind, o.Name, o.Reason}; !seen[labels] && len(seen) < maxOutageSeries {
+				seen[labels] = true
+				gauge(gaugeOutages, 1, labels[:]...)
+			}
+		}
 	}
 	stale, oldest := 0, 0.0
 	for _, f := range s.Feeds {

@@ -128,6 +128,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.targets.Run(ctx) })
 	group.Go(func() error { return s.Core.Run(ctx) })
 	group.Go(func() error { return s.loads.run(ctx) })
+	group.Go(func() error { return s.watchOutages(ctx) })
 	group.Go(func() error { return s.api.Run(ctx) })
 	err := group.Wait()
 	if errors.Is(err, ErrRemoved) {

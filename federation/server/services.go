@@ -16,6 +16,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/outage"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/federation/whereis"
 )
@@ -182,7 +183,7 @@ func (s *servicePages) about(declared v1alpha1.Lookup) answers.About {
 	for _, h := range s.hearing().GetClusters() {
 		held[h.GetCluster()] = true
 	}
-	about := answers.About{Server: s.config.Name, Revision: s.machine.Revision()}
+	about := answers.About{Server: s.config.Name, Revision: s.machine.Revision(), Leaderless: s.leaderless.duration() > 0}
 	for c := range declared.Clusters() {
 		if !held[c.Name] {
 			about.Unknown = append(about.Unknown, c.Name)
@@ -234,6 +235,7 @@ func (s *servicePages) estate(declared v1alpha1.Lookup, services []string) *wher
 			Heard: h.GetHeard(), Age: time.Duration(h.GetAgeMs()) * time.Millisecond, Failures: s.sourceFailures(h.GetCluster()),
 		}
 	}
+	known.Failing = outage.Problems(declared, s.outages(declared))
 	known.Catalog = survey.Read(s.feeds, s.silent(), func(service string) bool { return wanted[service] })
 	return whereis.New(known)
 }

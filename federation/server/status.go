@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/feed"
@@ -20,6 +21,8 @@ type Status struct {
 	process.Place
 	Version string           `json:"version"`
 	Raft    consensus.Status `json:"raft"`
+	// Outages says whose calls fail. Servers of level 4 leave it out.
+	Outages *answers.Outages `json:"outages,omitempty"`
 	// Waits explains why the server belongs to no cluster yet. Cluster is the id of its cluster.
 	Waits   string `json:"waits,omitempty"`
 	Cluster string `json:"cluster,omitempty"`
@@ -78,7 +81,7 @@ func (s *Core) status() Status {
 		BelowLevel: s.belowLevel(), Paused: paused, Differ: s.replicasDiffer(), Serving: s.serving(),
 		Waits: waits, Cluster: s.node.Folder().Cluster, Level: s.machine.Level(), Knows: s.machine.Knows(), Members: s.seen(),
 		Name: s.config.Name, Place: s.config.Place, Version: process.Version(), Raft: s.node.Status(),
-		Held:        s.held(),
+		Held: s.held(), Outages: s.outages(s.machine.View().Lookup()),
 		Reconciling: s.machine.View().Ownership().Reconciling(), Revision: s.machine.Revision(),
 		Feeds: s.feeds.Report(), Peers: s.follower.Status(),
 		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(), Stores: s.storeStatuses(),

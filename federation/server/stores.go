@@ -45,8 +45,11 @@ func (s *Core) evidence(declared v1alpha1.Lookup) []stores.Evidence {
 func (s *servicePages) stores(w http.ResponseWriter, _ *http.Request) {
 	declared := s.machine.View().Lookup()
 	page := answers.Stores{About: s.about(declared), Stores: []answers.Store{}}
+	outages := s.storeOutages(declared)
 	for _, e := range s.evidence(declared) {
-		page.Stores = append(page.Stores, stores.State(e))
+		state := stores.State(e)
+		state.Outage = outages[state.Name]
+		page.Stores = append(page.Stores, state)
 	}
 	answer(w, page)
 }
@@ -57,7 +60,7 @@ func (s *servicePages) store(w http.ResponseWriter, r *http.Request) {
 	for _, e := range s.evidence(declared) {
 		if e.Store.Name == r.PathValue("name") {
 			page := answers.OneStore{About: s.about(declared), Store: stores.State(e)}
-			page.Moves = stores.Moves(e)
+			page.Moves, page.Outage = stores.Moves(e), s.storeOutages(declared)[page.Name]
 			answer(w, page)
 			return
 		}

@@ -56,6 +56,7 @@ func (s *service) problems() (all []answers.Problem) {
 	}
 	addReported(answers.PartlyServed)
 	addReported(answers.DataPlaneRejects)
+	all = append(all, s.Failing[s.name]...)
 	add(answers.EmptySubset, s.emptySubsets())
 	add(answers.ClusterExpired, s.clustersThat("expired: the endpoints there are withdrawn", func(m *member) bool {
 		return m.Liveness == answers.Expired

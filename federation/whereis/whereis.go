@@ -27,6 +27,8 @@ type Hearing struct {
 
 // Knowledge is everything that answers follow from. Its parts may be of slightly different moments.
 type Knowledge struct {
+	// Failing has, by service, the problems that callers, stores and relays show.
+	Failing map[string][]answers.Problem
 	// Catalog has the services in question.
 	Catalog *catalog.Catalog
 	// Declared are the objects that operators declare.

@@ -3,6 +3,20 @@
 groups:
 - name: pentad
   rules:
+  - alert: PentadUsersCantWrite
+    expr: max by (kind, name) (pentad_server_outages{kind!="Service"}) == 1
+    for: 30s
+    labels: {severity: critical}
+    annotations:
+      summary: "Users of {{ $labels.kind }} {{ $labels.name }} can't write, or it is unknown whether they can"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#users-cant-write
+  - alert: PentadServiceInTrouble
+    expr: max by (name) (pentad_server_outages{kind="Service"}) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "Service {{ $labels.name }} has no ready instance, or many of its calls fail"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-service-is-in-trouble
   - alert: PentadDown
     expr: up{job="pentad"} == 0
     for: 1m

@@ -80,6 +80,8 @@ type History struct {
 	Sale *SaleHistory
 	// Bank is nil if the story has no real databases. Such a story has its own rules.
 	Bank *BankHistory
+	// Reported is nil if nobody read the status pages.
+	Reported *Reported
 }
 
 // ClientLife is the life of a load generator.

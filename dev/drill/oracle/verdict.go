@@ -31,11 +31,14 @@ const (
 	RuleSteps         = "every step did what it is for"
 	RuleSeen          = "enough was seen to judge"
 
+	// RuleAgrees is judged in every story whose History has Reported.
+	RuleAgrees = "what Pentad reports agrees with what clients see"
+
 	// RuleInTime appears only in an untimed verdict.
 	RuleInTime = "every step did so in time"
 )
 
-// Rules returns the rules in the order of the report, without the rules for a sale and a bank. The rules from RulePlanned on are about speed.
+// Rules returns the rules in the order of the report, without RuleAgrees and those for a sale and a bank. The rules from RulePlanned on are about speed.
 func Rules() []string {
 	return []string{
 		RuleWritten, RuleOneWriter, RuleGuards, RuleShopWritten, RuleShopOneWriter, RuleRemoved, RuleStarved, RuleLost, RuleUnequal,
@@ -113,6 +116,11 @@ func Judge(h History, b Bounds) Verdict {
 			speeds = append([]Finding{recovered(*u, v.Outages, b)}, speeds...)
 		}
 		speeds = append([]Finding{unavailable(*u, v.Outages, b)}, speeds...)
+	}
+	if h.Reported != nil && b.Untimed {
+		speeds = append(speeds, agrees(*h.Reported))
+	} else if h.Reported != nil {
+		promises = append(promises, agrees(*h.Reported))
 	}
 	for _, f := range promises {
 		f.Pass = f.Violations == 0

@@ -19,6 +19,8 @@ const (
 	// conditionInterval is the shortest time between two changes of one object's reported conditions. Every change is
 	// an entry in the log (rule 10 of intent).
 	conditionInterval = time.Minute
+	// urgentInterval replaces conditionInterval for the reason and the message of an urgent condition.
+	urgentInterval = 10 * time.Second
 	// maxReported limits the conditions in one entry, so that it stays below 1 MiB with the longest messages. The others follow in the next
 	// rounds.
 	maxReported = 200
@@ -33,6 +35,9 @@ type Observation struct {
 	Condition metav1.Condition
 	// Implied is true if an object that lacks the condition means the same.
 	Implied bool
+	// Urgent is for a condition that says whether users are served. Its status becomes False after conditionDelay, and True at once,
+	// whenever the object last changed.
+	Urgent bool
 }
 
 // Reporter remembers, for one leadership term, which observed conditions differ from the objects' conditions.
@@ -53,11 +58,16 @@ type held struct {
 func (r *Reporter) Report(now time.Time, observed []Observation) []*intentpb.ReportedCondition {
 	since, written := map[string]held{}, map[string]time.Time{}
 	var due []*intentpb.ReportedCondition
+	var changed []string
 	for _, o := range observed {
 		uid, c := string(o.Object.GetUID()), o.Condition
-		last, ok := r.written[uid]
+		at, what, limited := uid+"/"+c.Type, string(c.Status)+" "+c.Reason, uid
+		if o.Urgent { // it neither waits for the object's other conditions, nor delays them
+			what, limited = string(c.Status), at
+		}
+		last, ok := r.written[limited]
 		if ok {
-			written[uid] = last
+			written[limited] = last
 		}
 		shown := meta.FindStatusCondition(o.Shown, c.Type)
 		if shown == nil && o.Implied ||
@@ -67,24 +77,37 @@ func (r *Reporter) Report(now time.Time, observed []Observation) []*intentpb.Rep
 		if shown != nil && shown.LastTransitionTime.After(last) {
 			last = shown.LastTransitionTime.Time // written by another leader
 		}
-		at, what := uid+"/"+c.Type, string(c.Status)+" "+c.Reason
 		since[at] = held{what, now}
 		if before := r.since[at]; before.what == what {
 			since[at] = before
 		}
-		if now.Sub(since[at].from) < conditionDelay || now.Sub(last) < conditionInterval || len(due) == maxReported {
+		if delay, interval := o.waits(shown); now.Sub(since[at].from) < delay || interval > 0 && now.Sub(last) < interval || len(due) == maxReported {
 			continue
 		}
+		changed = append(changed, limited)
 		due = append(due, &intentpb.ReportedCondition{
 			Kind: v1alpha1.KindOf(o.Object), Name: o.Object.GetName(), Uid: uid, Type: c.Type,
 			IsTrue: c.Status == metav1.ConditionTrue, Reason: c.Reason, Message: c.Message,
 		})
 	}
-	for _, c := range due {
-		written[c.GetUid()] = now
+	for _, limited := range changed {
+		written[limited] = now
 	}
 	r.since, r.written = since, written
 	return due
+}
+
+// waits returns how long an observation must hold, and how long ago the last change must be.
+func (o Observation) waits(shown *metav1.Condition) (delay, interval time.Duration) {
+	switch {
+	case !o.Urgent:
+		return conditionDelay, conditionInterval
+	case shown != nil && shown.Status == o.Condition.Status:
+		return 0, urgentInterval
+	case o.Condition.Status == metav1.ConditionTrue:
+		return 0, 0
+	}
+	return conditionDelay, 0
 }
 
 // Of returns reported conditions in the form of a status, without times.

@@ -1,0 +1,25 @@
+package v1alpha1
+
+import (
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// ConditionWritable is the type of a condition of Unitizations and Stores. The leader sets it to True while reports show that writes can
+// succeed. While it is False, the object is not Ready, and the reason is that of an answers.Outage.
+const ConditionWritable = "Writable"
+
+// ReasonWritable is the reason of ConditionWritable while it is True.
+const ReasonWritable = "Writable"
+
+// WritableLevel is the lowest level of the estate at which the leader reports ConditionWritable.
+const WritableLevel = 5
+
+// ifWritable returns the readiness that follows from an object's ownership, unless that is ready and reports contradict it.
+func ifWritable(conditions []metav1.Condition, owned readiness) readiness {
+	c := meta.FindStatusCondition(conditions, ConditionWritable)
+	if owned.status == metav1.ConditionTrue && c != nil && c.Status != metav1.ConditionTrue {
+		return notReady(c.Reason, c.Message)
+	}
+	return owned
+}

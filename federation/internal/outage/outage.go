@@ -1,0 +1,103 @@
+// Package outage finds out which users can't write and which services fail, from what one server hears. See DESIGN.md.
+package outage
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/federation/survey"
+)
+
+const (
+	// silentAfter is how long the reports of a cluster count as evidence.
+	silentAfter = 5 * time.Second
+	// lostAfter is the silence after which a center counts as down. Before, its processes may only be looking for another server.
+	lostAfter = 10 * time.Second
+	// electedWithin is how long a server may know no leader before it distrusts its own state.
+	electedWithin = 3 * time.Second
+	// failingFor is how long calls must fail. One failed call stays in a rate for three reports.
+	failingFor = 4 * time.Second
+)
+
+// Facts is what a server knows at one time.
+type Facts struct {
+	Declared v1alpha1.Lookup
+	Now      time.Time
+	// Up is how long the server has listened without a break. Leaderless is how long it has known no leader.
+	Up, Leaderless time.Duration
+	// Silence has the time since the agent of each cluster was heard. It lacks clusters that were never heard.
+	Silence map[string]time.Duration
+	// Services is from a Census. It is nil before the first count.
+	Services map[string]Presence
+	Stores   []stores.Evidence
+	// Drivers has the agent's report on the primary of each store: its error, or an empty string. It lacks stores without a report.
+	Drivers map[string]string
+	Load    load.Live
+	// Unserved has, by service, what relays can't give their data planes, the worst first.
+	Unserved map[string][]survey.Problem
+}
+
+// Watcher remembers when each outage began. The zero value is ready to use. It is not safe for concurrent use.
+type Watcher struct{ since map[subject]time.Time }
+
+type subject struct{ kind, name, unit string }
+
+// Look returns the outages that follow from the facts. Call it about once a second.
+func (w *Watcher) Look(facts Facts) *answers.Outages {
+	found := &answers.Outages{Stores: len(facts.Stores), Services: len(facts.Services), CallsUnknown: facts.Load.Why, List: []answers.Outage{}}
+	for range facts.Declared.Unitizations() {
+		found.Unitizations++
+	}
+	if facts.Up < silentAfter || facts.Services == nil {
+		w.since, found.Unknown = nil, "it has only just begun to listen: ask again in 5 s"
+		return found
+	}
+	f := newFinder(facts)
+	if f.leaderless() {
+		found.Unknown = "it knows no leader, so it may be the one that is cut off"
+	}
+	if w.since == nil {
+		w.since = recorded(facts.Declared)
+	}
+	ofStores := f.ofStores()
+	since := map[subject]time.Time{}
+	for _, o := range slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices()) {
+		key := subject{o.Kind, o.Name, o.Unit}
+		o.Since = earliest(f.Now, o.Since, w.since[key], w.since[subject{o.Kind, o.Name, ""}])
+		since[key] = earliest(o.Since, since[key])
+		if o.Reason != answers.OutageCalls || f.Now.Sub(o.Since) >= failingFor {
+			o.Since = o.Since.UTC().Truncate(time.Second)
+			found.List = append(found.List, o)
+		}
+	}
+	w.since = since
+	return found
+}
+
+// recorded returns when the outages began that a leader reported before this server listened.
+func recorded(declared v1alpha1.Lookup) map[subject]time.Time {
+	since := map[subject]time.Time{}
+	for _, o := range judged(declared) {
+		if c := meta.FindStatusCondition(v1alpha1.Conditions(o), v1alpha1.ConditionWritable); c != nil && c.Status == metav1.ConditionFalse {
+			since[subject{kind: v1alpha1.KindOf(o), name: o.GetName()}] = c.LastTransitionTime.Time
+		}
+	}
+	return since
+}
+
+// earliest ignores zero times among the others.
+func earliest(first time.Time, others ...time.Time) time.Time {
+	for _, t := range others {
+		if !t.IsZero() && t.Before(first) {
+			first = t
+		}
+	}
+	return first
+}

@@ -1,0 +1,212 @@
+package outage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/stores"
+)
+
+func (f *finder) ofStores() (all []answers.Outage) {
+	for _, e := range f.Stores {
+		if o := f.ofStore(e); o != nil {
+			o.Kind, o.Name = v1alpha1.KindStore, e.Store.Name
+			all = append(all, *o)
+		}
+	}
+	return all
+}
+
+func (f *finder) ofStore(e stores.Evidence) *answers.Outage {
+	s := e.Store
+	at := slices.IndexFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Center == s.Status.Primary })
+	switch {
+	case f.leaderless():
+		return f.noLeader(s.Spec.HoldsPermit)
+	case s.Status.State != v1alpha1.StoreOpen || at < 0:
+		return moving(s.Status.Switchover)
+	}
+	cluster := s.Spec.Members[at].Cluster
+	var o *answers.Outage
+	if s.Spec.HasKeepers() {
+		if o = stores.Outage(e); o == nil {
+			return nil
+		}
+	} else {
+		o = f.ofWebhook(e, cluster)
+	}
+	if !f.heard(cluster) {
+		silent := f.silent([]string{cluster})
+		silent.Message += ", where the primary is"
+		if !silent.Unknown && !f.used(s.Name) { // an evacuation moves only the stores of units
+			silent.Remedy = f.replacement(e)
+		}
+		return silent
+	}
+	return o
+}
+
+// ofWebhook judges a store by its agent's last call. A webhook that fails may stand beside a database that works.
+func (f *finder) ofWebhook(e stores.Evidence, cluster string) *answers.Outage {
+	s, o := e.Store, &answers.Outage{Reason: answers.OutagePrimary, Unknown: true}
+	switch failure, reported := f.Drivers[s.Name]; {
+	case !reported:
+		o.Message, o.Remedy = "the agent of cluster "+cluster+" has not reported on the primary", "see the agent's log"
+	case failure != "":
+		o.Message = "the webhook of the primary in " + s.Status.Primary + " fails: " + failure
+		o.Remedy = f.replacement(e)
+	default:
+		return nil
+	}
+	return o
+}
+
+// replacement returns the remedy for a primary that may be lost.
+func (f *finder) replacement(e stores.Evidence) string {
+	return "repair the primary" + stores.OrMove(e, f.heard)
+}
+
+// used reports whether a unit has the store.
+func (f *finder) used(store string) bool {
+	for u := range f.Declared.Unitizations() {
+		if slices.ContainsFunc(u.Spec.Units, func(unit v1alpha1.Unit) bool { return unit.Store == store }) {
+			return true
+		}
+	}
+	return false
+}
+
+// moving is the outage of shards or a store that Pentad itself has closed. Without a switchover, a restore has.
+func moving(switchover string) *answers.Outage {
+	if switchover == "" {
+		return &answers.Outage{
+			Reason: answers.OutageMoving, Message: "closed until the owner is decided", Remedy: `see "Open the units" in docs/guides/run/backup.md`,
+		}
+	}
+	return &answers.Outage{
+		Reason: answers.OutageMoving, Message: "closed by switchover " + switchover,
+		Remedy: "`pentad switchover explain " + switchover + "` says what it waits for",
+	}
+}
+
+// ofUnitizations returns one outage for all ranges that have the same unit, cells and state.
+func (f *finder) ofUnitizations(ofStores []answers.Outage) (all []answers.Outage) {
+	for u := range f.Declared.Unitizations() {
+		var found []*answers.Outage
+		byOwner := map[string]*answers.Outage{}
+		for _, r := range u.Status.Ranges {
+			owner := fmt.Sprint(r.Unit, r.Cells, r.State, " ", r.Switchover)
+			o, known := byOwner[owner]
+			if !known {
+				if o = f.ofRange(u, r, ofStores); o != nil {
+					o.Kind, o.Name, o.Unit = v1alpha1.KindUnitization, u.Name, r.Unit
+					found = append(found, o)
+				}
+				byOwner[owner] = o
+			}
+			if o != nil {
+				o.Shards = withRange(o.Shards, r.ShardRange)
+			}
+		}
+		for _, o := range found {
+			all = append(all, *o)
+		}
+	}
+	return all
+}
+
+// withRange appends a range, or extends the last one.
+func withRange(shards []answers.Shards, r v1alpha1.ShardRange) []answers.Shards {
+	if n := len(shards); n > 0 && shards[n-1].To+1 == int(r.From) {
+		shards[n-1].To = int(r.To)
+		return shards
+	}
+	return append(shards, answers.Shards{From: int(r.From), To: int(r.To)})
+}
+
+// ofRange returns the first cause that is certain, or else the first that is possible. Failing calls make a possible cause certain.
+func (f *finder) ofRange(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStores []answers.Outage) *answers.Outage {
+	switch {
+	case f.leaderless():
+		return f.noLeader(u.Spec.Isolation == v1alpha1.IsolationStop)
+	case r.State != v1alpha1.RangeOpen:
+		return moving(r.Switchover)
+	}
+	var centers []string
+	for _, cell := range r.Cells {
+		centers = append(centers, strings.TrimPrefix(cell, r.Unit+"."))
+	}
+	causes := []*answers.Outage{f.lost(centers), ofUnitStore(u, r.Unit, ofStores), f.ofCells(u, r), f.ofRelays(u, centers)}
+	for _, service := range u.Spec.Services {
+		causes = append(causes, f.unserved(service.Name))
+	}
+	causes = slices.DeleteFunc(causes, func(o *answers.Outage) bool { return o == nil })
+	if at := slices.IndexFunc(causes, func(o *answers.Outage) bool { return !o.Unknown }); at >= 0 {
+		return causes[at]
+	}
+	if len(causes) == 0 {
+		return f.ofUnitCalls(u, r.Unit, nearlyAll)
+	}
+	if f.ofUnitCalls(u, r.Unit, many) != nil {
+		causes[0].Unknown, causes[0].Message = false, "calls fail, and "+causes[0].Message
+	}
+	return causes[0]
+}
+
+// ofUnitStore returns a copy of the outage of a unit's store.
+func ofUnitStore(u *v1alpha1.Unitization, unit string, ofStores []answers.Outage) *answers.Outage {
+	at := slices.IndexFunc(u.Spec.Units, func(declared v1alpha1.Unit) bool { return declared.Name == unit })
+	for _, o := range ofStores {
+		if at >= 0 && o.Name == u.Spec.Units[at].Store {
+			o.Message = "store " + o.Name + ": " + o.Message
+			return &o
+		}
+	}
+	return nil
+}
+
+// ofCells returns an outage if no active cell is known to have a ready instance of some service.
+func (f *finder) ofCells(u *v1alpha1.Unitization, r v1alpha1.OwnedRange) *answers.Outage {
+	var lacking, silent []string
+	for _, service := range u.Spec.Services {
+		var clusters []string
+		for _, cell := range r.Cells {
+			clusters = append(clusters, f.Services[service.Name].Cells[cell]...)
+		}
+		if len(clusters) == 0 {
+			lacking = append(lacking, service.Name)
+		} else if !slices.ContainsFunc(clusters, f.heard) {
+			silent = append(silent, clusters...)
+		}
+	}
+	switch {
+	case len(lacking) > 0:
+		return &answers.Outage{
+			Reason: answers.OutageNoInstance, Message: fmt.Sprintf("no instance of %s is ready in %s", listed(lacking), listed(r.Cells)),
+			Remedy: "start the instances (`pentad service show " + lacking[0] + "`), or move the unit (`pentad switchover create --help`)",
+		}
+	case len(silent) > 0:
+		return f.silent(silent)
+	}
+	return nil
+}
+
+// ofRelays returns an outage if guards may get no permits. A silent center doesn't count, because callers prefer the other cells.
+func (f *finder) ofRelays(u *v1alpha1.Unitization, centers []string) *answers.Outage {
+	if !u.Spec.Guard || u.Spec.Isolation != v1alpha1.IsolationStop || v1alpha1.EstateLevel(f.Declared) < load.Level {
+		return nil
+	}
+	for _, center := range centers {
+		if silence, ok := f.Load.Relays[center]; (!ok || silence > silentAfter) && f.quiet[center] < silentAfter {
+			return &answers.Outage{
+				Reason: answers.OutageNoRelay, Unknown: true, Since: f.Now.Add(-silence), Remedy: "start the relays in " + center,
+				Message: "no relay is heard in center " + center + ", and guards that reach no other one refuse writes",
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/outage"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/process/beat"
+)
+
+const (
+	// outagesEvery is how often a server looks for outages when nobody asks, so that it knows when they began.
+	outagesEvery = time.Second
+	// censusShare limits the load of counting instances: after a count, the next waits for this many times as long, but at most censusPause.
+	censusShare, censusPause = 20, 5 * time.Second
+)
+
+// outageWatch holds what a server remembers between two looks for outages.
+type outageWatch struct {
+	mu      sync.Mutex
+	watcher outage.Watcher
+	// services is the last result of the census. It is nil before the first one.
+	services map[string]outage.Presence
+}
+
+// watchOutages counts ready instances and looks for outages, until ctx ends.
+func (s *Core) watchOutages(ctx context.Context) error {
+	ticker := beat.Every(outagesEvery)
+	defer ticker.Stop()
+	var census outage.Census
+	var next time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		if began := time.Now(); began.After(next) {
+			services := census.Count(s.feeds, s.machine.View().Lookup())
+			next = time.Now().Add(min(censusShare*time.Since(began), censusPause))
+			s.outageWatch.mu.Lock()
+			s.outageWatch.services = services
+			s.outageWatch.mu.Unlock()
+		}
+		s.outages(s.machine.View().Lookup())
+	}
+}
+
+// outages returns whose calls fail now. It needs no leader.
+func (s *Core) outages(declared v1alpha1.Lookup) *answers.Outages {
+	hearing := s.hearing()
+	facts := outage.Facts{
+		Declared: declared, Now: time.Now(), Up: time.Duration(hearing.GetUpMs()) * time.Millisecond, Leaderless: s.leaderless.duration(),
+		Silence: map[string]time.Duration{}, Stores: s.evidence(declared), Drivers: s.primaryReports(declared), Load: s.loads.Live(),
+		Unserved: s.serving().ByService(),
+	}
+	for _, c := range hearing.GetClusters() {
+		if c.GetHeard() {
+			facts.Silence[c.GetCluster()] = time.Duration(c.GetAgeMs()) * time.Millisecond
+		}
+	}
+	w := &s.outageWatch
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	facts.Services = w.services
+	return w.watcher.Look(facts)
+}
+
+// primaryReports returns the errors in the agents' reports on primaries, by store.
+func (s *Core) primaryReports(declared v1alpha1.Lookup) map[string]string {
+	all := map[string]string{}
+	for store := range declared.Stores() {
+		for _, m := range store.Spec.Members {
+			log, ok := s.feeds.Get(model.ReportsFeed(m.Cluster))
+			if !ok || m.Center != store.Status.Primary {
+				continue
+			}
+			if r, ok := log.Get(model.KindStoreReport, store.Name); ok {
+				if said, err := model.DecodeStoreReport(r.Key, r.Value); err == nil && said.GetMember() == m.Center {
+					all[store.Name] = said.GetError()
+				}
+			}
+		}
+	}
+	return all
+}
+
+// storeOutages returns the outages of Stores, by name.
+func (s *Core) storeOutages(declared v1alpha1.Lookup) map[string]*answers.Outage {
+	all := map[string]*answers.Outage{}
+	for _, o := range s.outages(declared).List {
+		if o.Kind == v1alpha1.KindStore {
+			all[o.Name] = &o
+		}
+	}
+	return all
+}

@@ -1,0 +1,80 @@
+package stores
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/unitization/fence"
+)
+
+// Outage returns why an open store with keepers takes no writes, or may take none. It returns nil if the findings show an open primary with
+// enough standbys. The caller sets Kind, Name and Since.
+func Outage(e Evidence) *answers.Outage {
+	c := checker{Evidence: e, primary: e.member(e.Store.Status.Primary)}
+	see := "`pentad store show " + e.Store.Name + "` says why"
+	if e.Store.Spec.Driver() == v1alpha1.DriverQuorum { // every member takes writes
+		if slices.ContainsFunc(e.Members, func(m Member) bool { return m.state() == answers.MemberOpen }) {
+			return nil
+		}
+	}
+	o := &answers.Outage{Reason: answers.OutagePrimary, Message: "the primary in " + c.primary.Center, Remedy: see + OrMove(e, nil)}
+	switch state := c.primary.state(); {
+	case state != answers.MemberOpen && e.Store.Spec.MaintenanceOf(c.primary.Center) != nil:
+		o.Message, o.Unknown, o.Remedy = o.Message+" is in maintenance", state == answers.MemberUnknown, "end the maintenance: see `pentad store maintenance`"
+	case state == answers.MemberUnknown:
+		o.Message, o.Unknown = o.Message+" has no current findings from its keeper", true
+	case state == answers.MemberDown:
+		o.Message += " doesn't answer"
+	case state == answers.MemberClosed:
+		o.Message += " refuses writes"
+	default:
+		return c.unacknowledged(see)
+	}
+	return o
+}
+
+// OrMove continues a remedy with the command that replaces the primary, if another member is up. A member with a webhook counts as up if its
+// cluster is heard.
+func OrMove(e Evidence, heard func(cluster string) bool) string {
+	c := checker{Evidence: e}
+	var up []string
+	for _, m := range e.Store.Spec.Members {
+		if m.Center != e.Store.Status.Primary && (e.member(m.Center).up() || !e.Store.Spec.HasKeepers() && heard(m.Cluster)) {
+			up = append(up, m.Center)
+		}
+	}
+	if len(up) == 0 {
+		return ""
+	}
+	command := fmt.Sprintf("pentad store move %s --to %s --mode Disaster", c.Store.Name, up[0])
+	lossless := c.lossless()
+	if len(up) <= c.Store.Spec.AcknowledgementsNeeded() && c.Store.Spec.CanRunWithoutStandby() {
+		command, lossless = command+" --without-standby", lossless && len(c.Members) <= 2
+	}
+	if !lossless {
+		command += " --accept-data-loss"
+	}
+	return "; if it is lost, run `" + command + "`"
+}
+
+// unacknowledged returns an outage if the open primary waits for more standbys than follow it.
+func (c checker) unacknowledged(see string) *answers.Outage {
+	absent := c.centers(func(m Member) bool {
+		return m.Center != c.primary.Center && (!m.up() || isRed(m.Findings, fence.CheckRole))
+	})
+	lacking := c.Store.Spec.AcknowledgementsNeeded() - (len(c.Members) - 1 - len(absent))
+	if lacking <= 0 || c.Store.Status.WithoutStandby {
+		return nil
+	}
+	o := &answers.Outage{
+		Reason: answers.OutageStandbys, Remedy: see, Unknown: len(c.centers(func(m Member) bool { return !m.current() })) >= lacking,
+		Message: "commits wait for a standby, and none is known to follow in " + strings.Join(absent, " or "),
+	}
+	if command := c.goOnAlone(); command != "" {
+		o.Remedy += "; to go on without a standby, run `" + command + "`"
+	}
+	return o
+}

@@ -1,0 +1,34 @@
+package stores
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestAStoreServesOnlyWithAnOpenPrimaryAndEnoughStandbys(t *testing.T) {
+	closed := at("a", func(m *Member) { m.Findings.Open = false })
+	for name, c := range map[string]struct {
+		edits      []edit
+		want, says string
+	}{
+		"healthy":                {nil, "", ""},
+		"one standby is down":    {[]edit{fails("b", "server")}, "", ""},
+		"the primary is down":    {[]edit{fails("a", "server")}, "PrimaryFails false", "move db --to b --mode Disaster`"},
+		"with a standby":         {[]edit{fails("a", "server"), dead("b")}, "PrimaryFails false", "--to c --mode Disaster --without-standby --accept-data-loss"},
+		"the primary is closed":  {[]edit{closed, asynchronous}, "PrimaryFails false", "Disaster --accept-data-loss"},
+		"the primary is silent":  {[]edit{dead("a")}, "PrimaryFails true", "no current findings"},
+		"no standby follows":     {[]edit{fails("b", "server"), fails("c", "role")}, "TooFewStandbys false", "b or c"},
+		"a standby may follow":   {[]edit{fails("b", "server"), dead("c")}, "TooFewStandbys true", "--without-standby"},
+		"commits wait for none":  {[]edit{dead("b"), dead("c"), asynchronous}, "", ""},
+		"etcd has other members": {[]edit{withEtcd, dead("a"), opened("b"), opened("c")}, "", ""},
+	} {
+		o, got := Outage(evidence(c.edits...)), ""
+		if o != nil {
+			got = fmt.Sprint(o.Reason, " ", o.Unknown)
+		}
+		if got != c.want || !strings.Contains(fmt.Sprint(o), c.says) {
+			t.Errorf("%s: got %+v, want %s with %q", name, o, c.want, c.says)
+		}
+	}
+}
