@@ -58,8 +58,7 @@ func (s *Site) unitDirections() string {
 	}
 	return fmt.Sprintf(`
   kubectl get unitizations,stores    # which unit owns which shards
-  echo '{"apiVersion": "pentad.dev/v1alpha1", "kind": "Switchover", "metadata": {"name": "leave"},
-    "spec": {"mode": "Planned", "evacuate": {"region": %[1]q}}}' | kubectl create -f -
+  %[2]s switchover create leave --from-region %[1]s
   %[2]s switchover approve leave        # shows the plan and asks for approval
   %[2]s switchover explain leave
 `, s.estate.Places()[0].Region, shellWord(s.cfg.Binary))

@@ -128,7 +128,9 @@ func (c Cells) checkCapacity(row *targetRow, from parts, reported load.Load) {
 		calls += from[key.Unit+"."+key.Center] * rate.Demand()
 	}
 	for name, part := range from {
-		before += part * float64(c.cells[Target{name, row.Service}].listed)
+		source := c.cells[Target{name, row.Service}]
+		before += part * float64(source.listed)
+		reported.Known = reported.Known && source.ready > 0 // calls that find no instance are not counted for any cell
 	}
 	if reported.Known {
 		row.Load = &calls

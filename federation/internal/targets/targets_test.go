@@ -161,3 +161,12 @@ func TestServersThatAllJustStartedSayThatThePauseIsUnknown(t *testing.T) {
 		t.Errorf("got %+v, want an unknown pause of at most 100s", got)
 	}
 }
+
+func TestTheLoadOfADeadCellIsUnknown(t *testing.T) {
+	s := orders(t, "uuu", "r")
+	s.Policy = &v1alpha1.ServicePolicySpec{Capacity: &v1alpha1.Capacity{CallsPerInstance: 100}}
+	r := Reports{Load: func(string) load.Load { return load.Load{Known: true} }}
+	if got := look(Cells{}, 1, s).Explain(move(10, "u.a", "u.b"), r)[0]; got.Load != nil || got.Light != answers.Yellow {
+		t.Errorf("got %+v, want no load, and a warning about fewer instances", got)
+	}
+}
