@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/conformance"
 )
 
@@ -58,8 +59,13 @@ func testVersion(t *testing.T, server *testServer) {
 		sink.Export("hidden", scene.Instance(1))
 		sink.Start()
 		sink.Want("hidden", scene.Instance(1))
+		origin := server.Instances(t, "hidden")[0].Origin
+		c := clientOf(t, scene, func(c *registry.Connection) { c.Self = origin[len(origin)-1] })
+		if own, err := c.Own(t.Context()); len(own) != 1 {
+			t.Fatalf("got %v, %v, want one entry", own, err)
+		}
 		defer server.Revoke(t)()
-		if own, err := clientOf(t, scene, nil).Own(t.Context()); !errors.Is(err, errOwnHidden) {
+		if own, err := c.Own(t.Context()); !errors.Is(err, errOwnHidden) {
 			t.Errorf("got %v, %v, want %v", own, err, errOwnHidden)
 		}
 	})
