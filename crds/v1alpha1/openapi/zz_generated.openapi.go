@@ -8570,7 +8570,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if the members have keepers, and KeepersInCharge after the first maintenance.",
+							Description: "conditions has Ready and Writable. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if the members have keepers, and KeepersInCharge after the first maintenance.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -9955,7 +9955,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationStatus(ref common.Referenc
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready.",
+							Description: "conditions has Ready, and Writable once the leader has judged the reports about its cells and stores.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
