@@ -11,9 +11,9 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev/drill/agreement"
 	"pentad.dev/pentad/e2e-multicluster/kube"
 )
@@ -83,22 +83,13 @@ func (s *story) agreement() agreement.Result {
 // outage restricts the service to a center that has no endpoints, until clients have failed for so long that the status must name it.
 func (s *story) outage() {
 	s.Helper()
-	policies := s.api.ServicePolicies()
-	before, err := policies.Get(s.within(), "orders", metav1.GetOptions{})
-	s.must(err)
-	was, err := json.Marshal(before.Spec.Failover)
-	s.must(err)
-	failover := func(tiers string) {
-		_, err := policies.Patch(s.within(), "orders", types.MergePatchType, []byte(`{"spec":{"failover":`+tiers+`}}`), metav1.PatchOptions{})
-		s.must(err)
-	}
 	long := s.agreement().Long
-	failover(`[{"centers":["` + remote + `"]}]`)
+	was := s.swapFailover([]v1alpha1.FailoverTier{{Centers: []string{remote}}})
 	time.Sleep(agreement.Within + 3*agreement.Ahead)
 	if s.agreement().Long == long {
 		s.Error("no client failed for long, although its policy leads to no endpoint")
 	}
-	failover(string(was))
+	s.swapFailover(was)
 	s.athome(s.all)
 	s.must(kube.Until(s.within(), func() error {
 		if looks := s.watch.seen(); len(looks) == 0 || slices.ContainsFunc(looks[len(looks)-1].List, calledService.NamedBy) {
@@ -106,4 +97,18 @@ func (s *story) outage() {
 		}
 		return nil
 	}))
+}
+
+// swapFailover gives the policy of orders other tiers, and returns those that it had.
+func (s *story) swapFailover(tiers []v1alpha1.FailoverTier) (was []v1alpha1.FailoverTier) {
+	s.Helper()
+	s.must(kube.Until(s.within(), func() error { // the leader may write a condition in between
+		policy, err := s.api.ServicePolicies().Get(s.within(), "orders", metav1.GetOptions{})
+		if err == nil {
+			was, policy.Spec.Failover = policy.Spec.Failover, tiers
+			_, err = s.api.ServicePolicies().Update(s.within(), policy, metav1.UpdateOptions{})
+		}
+		return err
+	}))
+	return was
 }
