@@ -95,12 +95,8 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 			p.listeners.Close()
 		}
 	}()
-	if p.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, process.Usagef("certificates: %w", err)
-	}
-	id := p.identity.ID()
-	if want := (identity.ID{TrustDomain: id.TrustDomain, Role: identity.RoleAgent, Name: config.Cluster}); id != want {
-		return nil, process.Usagef("certificates.cert: %s belongs to %s, but this agent is %s: use the certificate of this agent", config.Certificates.Cert, id, want)
+	if p.identity, err = config.loadIdentity(); err != nil {
+		return nil, err
 	}
 	if p.cut, err = cut.FromEnv(config.Place); err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func LoadConfig(path string, config Validator) error {
 func ParseConfig(path string, data []byte, config Validator) error {
 	text, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
-		return Usagef("%s: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
+		return Usagef("%s: %w", path, ExplainYAML(data, err))
 	}
 	if line := secondDocument(data); line > 0 {
 		return Usagef("%s: line %d begins a second YAML document: put all fields into one document, or move the second one to another file", path, line)
@@ -60,6 +60,21 @@ func ParseConfig(path string, data []byte, config Validator) error {
 		return Usagef("%s: %w", path, err)
 	}
 	return nil
+}
+
+// ExplainYAML returns a parser's error about data. It adds the line of a likely cause that comes from copying a web page, because parsers name
+// neither.
+func ExplainYAML(data []byte, err error) error {
+	message, number := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "error converting YAML to JSON: "), "yaml: "), 0
+	for line := range bytes.Lines(data) {
+		switch number++; {
+		case bytes.HasPrefix(line, []byte("```")):
+			return fmt.Errorf("%s (line %d is a code fence of Markdown: remove it)", message, number)
+		case bytes.ContainsRune(line, '\u00a0'):
+			return fmt.Errorf("%s (line %d has a no-break space, U+00A0: replace it by a plain space)", message, number)
+		}
+	}
+	return errors.New(message)
 }
 
 // secondDocument returns the line at which a second YAML document begins, or 0 if there is none. An empty document doesn't count.

@@ -49,6 +49,15 @@ func (g *Guard) validate(listen Listen) error {
 	return errors.Join(errs...)
 }
 
+// cellOf returns the cell of a workload, and its center. Both are empty if the workload is no cell.
+func cellOf(id identity.ID) (cell, center string) {
+	cell, ofCell := strings.CutPrefix(id.Name, "cell/")
+	if _, center, _ = strings.Cut(cell, "."); !ofCell || center == "" {
+		return "", ""
+	}
+	return cell, center
+}
+
 // openGuard creates the guard and its users, if the configuration has one.
 func (s *Sidecar) openGuard() (err error) {
 	s.inbound = &inbound{log: s.log, ports: map[uint16]int{}}
@@ -56,11 +65,7 @@ func (s *Sidecar) openGuard() (err error) {
 	if c == nil {
 		return nil
 	}
-	cell, ofCell := strings.CutPrefix(s.identity.ID().Name, "cell/")
-	_, center, _ := strings.Cut(cell, ".")
-	if !ofCell || center == "" {
-		return process.Usagef("guard: the certificate is for %s: it must be for a cell, as in workload/cell/rz01.hz-a", s.identity.ID())
-	}
+	cell, center := cellOf(s.identity.ID())
 	var peers []stream.Peer
 	for _, address := range s.config.Relays {
 		peers = append(peers, stream.Peer{Name: address, Address: address, TLS: s.identity.Client(identity.RoleRelay)})

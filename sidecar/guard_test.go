@@ -206,6 +206,21 @@ func TestOnlyTheUsersOfTheWorkloadGetShards(t *testing.T) {
 	}
 }
 
+func TestASidecarWhoseGuardRefusesEverythingIsNotReady(t *testing.T) {
+	g, err := guard.New(guard.Config{
+		Name: "a", Cells: []string{"rz01.hz-a"}, Center: "hz-a", Service: "orders", Relays: []stream.Peer{{Name: "relay", Address: loopback.Address(t)}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := (&Sidecar{inbound: &inbound{guard: g}}).ready(); !strings.Contains(fmt.Sprint(err), `the service "orders"`) {
+		t.Errorf("got %v, want an error that names the service", err)
+	}
+	if err := owner(t).Ready(); err != nil {
+		t.Errorf("a guard with a permit: %v", err)
+	}
+}
+
 func TestAGuardThatCannotWorkIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*Config){
 		"guard.service":          func(c *Config) { c.Guard.Service = "" },

@@ -72,11 +72,8 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 			s.close()
 		}
 	}()
-	if s.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, process.Usagef("certificates: %w", err)
-	}
-	if role := s.identity.ID().Role; role != identity.RoleWorkload {
-		return nil, process.Usagef("certificates.cert: %s is for %s: it must be the certificate of a workload", config.Certificates.Cert, s.identity.ID())
+	if s.identity, err = config.loadIdentity(); err != nil {
+		return nil, err
 	}
 	if s.dir, err = process.OpenDataDir(config.DataDir, "sidecar "+s.identity.ID().Name); err != nil {
 		return nil, err
@@ -204,8 +201,13 @@ func (s *Sidecar) status() any {
 }
 
 // ready returns an error if data planes that start now get nothing. A sidecar with stores is ready when it knows their members, because
-// its workload may have no data plane.
+// its workload may have no data plane. In both cases, a guard for Envoy must know its service.
 func (s *Sidecar) ready() error {
+	if g := s.inbound.guard; g != nil {
+		if err := g.Ready(); err != nil {
+			return err
+		}
+	}
 	if len(s.forwarders) > 0 {
 		return s.storesKnown()
 	}

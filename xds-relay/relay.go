@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -62,12 +63,8 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 			r.close()
 		}
 	}()
-	if r.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, process.Usagef("certificates: %w", err)
-	}
-	want := identity.ID{TrustDomain: r.identity.ID().TrustDomain, Role: identity.RoleRelay, Name: config.Cluster + "/" + config.Name}
-	if r.identity.ID() != want {
-		return nil, process.Usagef("certificates.cert: %s is for %s, this relay is %s", config.Certificates.Cert, r.identity.ID(), want)
+	if r.identity, err = config.loadIdentity(); err != nil {
+		return nil, err
 	}
 	if r.cut, err = cut.FromEnv(config.Place); err != nil {
 		return nil, err
@@ -97,7 +94,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	}})
 	served := classes(config.Place, config.Cluster)
 	for i := range served {
-		served[i].view.TrustDomain = want.TrustDomain
+		served[i].view.TrustDomain = r.identity.ID().TrustDomain
 	}
 	if r.pipeline, err = newPipeline(reader, served, r.log); err != nil {
 		return nil, err
@@ -207,7 +204,10 @@ func (r *Relay) mayPublish(ctx context.Context, id feed.ID) error {
 	return nil
 }
 
-func (r *Relay) ready() error { return r.pipeline.catalog.Ready() }
+// ready returns an error if a data plane that connects now gets nothing.
+func (r *Relay) ready() error {
+	return errors.Join(r.identity.InForce(time.Now()), r.pipeline.catalog.Ready())
+}
 
 // Run runs the relay until ctx ends, and returns when everything has stopped.
 func (r *Relay) Run(ctx context.Context) error {

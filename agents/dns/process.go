@@ -43,11 +43,8 @@ type Process struct {
 func New(config Config, log *slog.Logger) (*Process, error) {
 	p := &Process{config: config, log: log.With("center", config.Center, "cluster", config.Cluster)}
 	var err error
-	if p.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, process.Usagef("certificates: %w", err)
-	}
-	if id, want := p.identity.ID(), config.id(p.identity.ID().TrustDomain); id != want {
-		return nil, process.Usagef("certificates.cert: %s belongs to %s, but this DNS server needs the certificate of %s", config.Certificates.Cert, id, want)
+	if p.identity, err = config.loadIdentity(); err != nil {
+		return nil, err
 	}
 	if p.dir, err = process.OpenDataDir(config.DataDir, "dns "+config.Cluster+"/"+config.Name); err != nil {
 		return nil, err

@@ -95,6 +95,12 @@ type client struct {
 	transport *http.Transport
 }
 
+// CheckFiles reads the configuration and its files, as each round of queries does.
+func (r Runner) CheckFiles() error {
+	_, err := r.newClient()
+	return err
+}
+
 // newClient reads the files of the configuration. It returns nil and no error if the agent has no Prometheus.
 func (r Runner) newClient() (*client, error) {
 	config := r.Config

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"bytes"
-
 	"go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/process"
 )
 
 // tree is a part of the file: a map, a list, a scalar, or nothing. Its methods check it strictly. They add every mistake to errs,
@@ -32,7 +33,7 @@ func decode(data []byte) (any, error) {
 	case errors.Is(err, io.EOF):
 		return nil, errors.New("the file is empty: to have no services, write services: []")
 	case err != nil:
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, process.ExplainYAML(data, err)
 	}
 	var more any
 	if err := decoder.Decode(&more); !errors.Is(err, io.EOF) {

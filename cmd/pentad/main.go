@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/config"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
@@ -63,7 +64,7 @@ report).`,
 		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand()),
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
-			newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
+			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)...)
 }
 

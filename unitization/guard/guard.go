@@ -234,6 +234,15 @@ func (g *Guard) InFlight() int64 {
 	return n
 }
 
+// Ready returns an error while the guard refuses every request, because it has neither rules nor a map for its service. It doesn't depend on a
+// valid permit, because reads need none.
+func (g *Guard) Ready() error {
+	if s := g.state.Load(); s.methods == nil && s.own == nil {
+		return fmt.Errorf("the guard refuses all requests, because no relay has sent a Unitization with the service %q", g.cfg.Service)
+	}
+	return nil
+}
+
 // Status returns the state of the guard's permit, for operators.
 func (g *Guard) Status() stream.ClientStatus { return g.client.Status() }
 

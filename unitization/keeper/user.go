@@ -21,13 +21,10 @@ func (c *Config) BecomeUser() error {
 		}
 		return nil
 	}
-	account, err := user.Lookup(c.User)
-	if err != nil {
-		return process.Usagef("user: %q must be a user of this machine: %w", c.User, err)
-	}
+	account, err := c.account()
 	switch {
-	case account.Uid == "0":
-		return process.Usagef("user: %q has the id 0, and must not run a database: name the database's user", c.User)
+	case err != nil:
+		return err
 	case account.Uid == strconv.Itoa(os.Geteuid()):
 		return nil
 	case !root:
@@ -37,6 +34,18 @@ func (c *Config) BecomeUser() error {
 		return fmt.Errorf("user: become %q: %w", c.User, err)
 	}
 	return nil
+}
+
+// account looks up Config.User.
+func (c *Config) account() (*user.User, error) {
+	account, err := user.Lookup(c.User)
+	if err != nil {
+		return nil, process.Usagef("user: %q must be a user of this machine: %w", c.User, err)
+	}
+	if account.Uid == "0" {
+		return nil, process.Usagef("user: %q has the id 0, and must not run a database: name the database's user", c.User)
+	}
+	return account, nil
 }
 
 func become(account *user.User) error {

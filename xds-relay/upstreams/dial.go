@@ -19,7 +19,17 @@ import (
 	"pentad.dev/pentad/process/peering"
 )
 
-// load reads the files. own is the relay's identity.
+// CheckFiles reads the certificates of all upstreams, as a relay does at its start.
+func (all Servers) CheckFiles() error {
+	for i, s := range all {
+		if _, err := s.TLS.load(nil); err != nil {
+			return fmt.Errorf("upstreams[%d].%w", i, err)
+		}
+	}
+	return nil
+}
+
+// load reads the files. own is the relay's identity, or nil if the result is for no connection.
 func (t TLS) load(own *identity.Source) (*tls.Config, error) {
 	text, err := os.ReadFile(t.CA)
 	if err != nil {
@@ -34,7 +44,9 @@ func (t TLS) load(own *identity.Source) (*tls.Config, error) {
 		config.RootCAs.AddCert(authority)
 	}
 	if t.Cert == "" {
-		config.GetClientCertificate = own.Client().GetClientCertificate
+		if own != nil {
+			config.GetClientCertificate = own.Client().GetClientCertificate
+		}
 		return config, nil
 	}
 	pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)

@@ -53,37 +53,49 @@ func (c *Config) Validate(files identity.Files) error {
 // waits for a server until ctx is done. If a server refuses the token, Certificate returns a process.UsageError.
 func (c *Config) Certificate(ctx context.Context, dataDir, owner string, log *slog.Logger) (identity.Files, error) {
 	f := folderIn(dataDir)
-	invalid := f.check(owner, time.Now())
-	token, err := readToken(c.TokenFile)
-	switch {
-	case errors.Is(invalid, errOtherOwner):
-		return identity.Files{}, process.Usagef("join: %w", invalid)
-	case invalid == nil && (err != nil || f.isUsed(token)):
-		return f.files(), nil // the token's file is no longer needed
-	case invalid == nil && token.Identity != owner:
-		log.Error("cannot use the new token, keeping the present certificate", "tokenFile", c.TokenFile, "error", "it is for "+token.Identity)
-		return f.files(), nil
-	case err != nil:
-		if !errors.Is(invalid, os.ErrNotExist) {
-			err = fmt.Errorf("%w (and %w)", err, invalid)
-		}
-		return identity.Files{}, process.Usagef("join.tokenFile: %w: make a token with `pentad token create`", err)
-	case f.isUsed(token):
-		return identity.Files{}, process.Usagef("join.tokenFile: %s was used already, and %w: make a new token with `pentad token create`",
-			c.TokenFile, invalid)
-	case token.Identity != owner:
-		return identity.Files{}, process.Usagef("join.tokenFile: %s is for %s, this process is %s", c.TokenFile, token.Identity, owner)
+	token, certified, err := c.tokenToRedeem(f, owner, log)
+	if err != nil {
+		return identity.Files{}, err
 	}
-	err = f.redeem(ctx, token, log)
+	if token == nil {
+		return f.files(), nil
+	}
+	err = f.redeem(ctx, *token, log)
 	if err == nil {
 		log.Info("got a certificate from the servers", "identity", owner)
 		return f.files(), nil
 	}
-	if invalid == nil && ctx.Err() == nil {
+	if certified && ctx.Err() == nil {
 		log.Error("cannot use the new token, keeping the present certificate", "tokenFile", c.TokenFile, "error", err)
-		return f.files(), f.markUsed(token) // log this only once
+		return f.files(), f.markUsed(*token) // log this only once
 	}
 	return identity.Files{}, err
+}
+
+// tokenToRedeem returns nil if the process keeps its present certificate. certified says that it has a valid one.
+func (c *Config) tokenToRedeem(f folder, owner string, log *slog.Logger) (_ *Token, certified bool, _ error) {
+	invalid := f.check(owner, time.Now())
+	token, err := readToken(c.TokenFile)
+	switch {
+	case errors.Is(invalid, errOtherOwner):
+		return nil, false, process.Usagef("join: %w", invalid)
+	case invalid == nil && (err != nil || f.isUsed(token)):
+		return nil, true, nil // the token's file is no longer needed
+	case invalid == nil && token.Identity != owner:
+		log.Error("cannot use the new token, keeping the present certificate", "tokenFile", c.TokenFile, "error", "it is for "+token.Identity)
+		return nil, true, nil
+	case err != nil:
+		if !errors.Is(invalid, os.ErrNotExist) {
+			err = fmt.Errorf("%w (and %w)", err, invalid)
+		}
+		return nil, false, process.Usagef("join.tokenFile: %w: make a token with `pentad token create`", err)
+	case f.isUsed(token):
+		return nil, false, process.Usagef("join.tokenFile: %s was used already, and %w: make a new token with `pentad token create`",
+			c.TokenFile, invalid)
+	case token.Identity != owner:
+		return nil, false, process.Usagef("join.tokenFile: %s is for %s, this process is %s", c.TokenFile, token.Identity, owner)
+	}
+	return &token, invalid == nil, nil
 }
 
 // redeem asks one server after the other, until one has signed a certificate or refused the token.
