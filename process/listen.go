@@ -54,7 +54,7 @@ func (l Listeners) Close() {
 func passed(known []string) (Listeners, error) {
 	listeners := Listeners{}
 	count := os.Getenv("LISTEN_FDS")
-	if count == "" {
+	if count == "" || count == "0" {
 		return listeners, nil
 	}
 	n, err := strconv.Atoi(count)

@@ -145,6 +145,23 @@ func TestListenersArePassedByDescriptor(t *testing.T) {
 	}
 }
 
+func TestTextFromAWebPageIsRefusedWithItsCause(t *testing.T) {
+	for text, want := range map[string]string{"```yaml\na: b\n```": "line 1 is a code fence", "a: b\nc:\u00a0d\ne: f": "line 2 has a no-break space"} {
+		if err := process.ParseConfig("a.yaml", []byte(text), nil); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestASupervisorMayPassNoListeners(t *testing.T) {
+	t.Setenv("LISTEN_FDS", "0")
+	listeners, err := process.Listen(map[string]string{"admin": "127.0.0.1:0"})
+	if err != nil || listeners["admin"] == nil {
+		t.Fatalf("got %v, %v, want a new listener", listeners, err)
+	}
+	listeners.Close()
+}
+
 func TestPassedListenersWithWrongNamesAreRefused(t *testing.T) {
 	if os.Getenv("LISTEN_FDS") != "" {
 		_, err := process.Listen(map[string]string{"grpc": "127.0.0.1:0", "admin": "127.0.0.1:0"})

@@ -179,6 +179,7 @@ func (s *guardedShop) checkReleasedGuards(binary string) {
 
 	s.unitize("decimal", v1alpha1.KeyModulo, "")
 	other := s.startCell("decimal")
+	s.sees("200", func() string { return raw(other.status, "GET /readyz") })
 	restart(other, "decimal")
 	s.sees("200  decimal", func() string { return other.write("0") })
 	s.sees("200  read", func() string { return raw(other.http, "GET /uuid/7") })

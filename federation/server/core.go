@@ -221,7 +221,7 @@ func (s *Core) mayRead(ctx context.Context, _ feed.ID) error {
 	return err
 }
 
-// ready returns an error if this server cannot answer a linearizable read now.
+// ready returns an error unless this server is enrolled, and knows a leader. It never waits.
 func (s *Core) ready() error {
 	if err := s.enrolment.pending(); err != nil {
 		return err

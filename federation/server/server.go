@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"time"
@@ -79,6 +80,27 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 		return nil, err
 	}
 	return s, s.openAPI(s.backend)
+}
+
+// ready returns an error if this server can't answer a new client's linearizable read now.
+func (s *Server) ready() error {
+	if err := s.identity.InForce(time.Now()); err != nil {
+		return err
+	}
+	if err := s.Core.ready(); err != nil {
+		return err
+	}
+	// A server may know the leader without reaching its gRPC port, or be far behind it.
+	ctx, cancel := context.WithTimeout(context.Background(), s.backend.attempt)
+	defer cancel()
+	revision, err := s.backend.ReadRevision(ctx)
+	if err != nil {
+		return fmt.Errorf("the leader confirms no read: %w", err)
+	}
+	if s.machine.WaitRevision(ctx, revision) != nil {
+		return fmt.Errorf("this server is catching up: it has revision %d of %d", s.machine.Revision(), revision)
+	}
+	return nil
 }
 
 func (s *Server) statusMetrics() *statusMetrics {

@@ -78,6 +78,17 @@ type Evidence struct {
 	LagBytes uint64        `json:"lagBytes,omitempty"`
 	// Settings has the settings that must be equal at all members, by the database's own names, with the values that the running server uses.
 	Settings map[string]string `json:"settings,omitempty"`
+	// Admission is only for the keeper's own health checks.
+	Admission Admission `json:"-"`
+}
+
+// Admission says what the running server lets applications do, apart from being open or closed.
+type Admission struct {
+	// Known is false if the driver could not ask the server.
+	Known bool
+	// RefusesReads says why applications can't use the member at all, and RefusesWrites why they can't write even if it is open. Each is
+	// empty if there is no such reason.
+	RefusesReads, RefusesWrites string
 }
 
 // Findings is what a keeper reports about its member, besides its State.

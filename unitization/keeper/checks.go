@@ -54,7 +54,7 @@ func (m *member) inspectOnce(ctx context.Context) {
 	astray := slices.ContainsFunc(evidence.Checks, func(c fence.Check) bool { return c.Name == fence.CheckRole && c.Light == fence.Red })
 	pauses := slices.ContainsFunc(evidence.Checks, func(c fence.Check) bool { return c.Name == fence.CheckCopy })
 	m.change(func() {
-		m.evidence, m.inspected = evidence, time.Now()
+		m.evidence, m.inspected, m.inspectedEra = evidence, time.Now(), era
 		if m.era == era && m.core.holds && (pauses || astray && m.core.task.Action() == fence.Follow) {
 			// The delay keeps a check that Follow can't repair from causing a loop.
 			m.core.holds, m.retry.next = false, time.Now().Add(m.retry.pauses.Longest)

@@ -3,7 +3,6 @@ package keeper
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -72,11 +71,8 @@ func load(config Config, command []string, log *slog.Logger) (_ *Keeper, chosen 
 		return nil, chosen, err
 	}
 	k := &Keeper{config: config, log: log.With("store", config.Store, "center", config.Center), metrics: process.NewMetrics()}
-	if k.identity, err = identity.Load(config.Certificates); err != nil {
-		return nil, chosen, process.Usagef("certificates: %w", err)
-	}
-	if id, want := k.identity.ID(), link.Name(config.Store, config.Center); id.Role != identity.RoleWorkload || id.Name != want {
-		return nil, chosen, process.Usagef("certificates.cert: %s is for %s: it must be for workload/%s", config.Certificates.Cert, id.RoleName(), want)
+	if k.identity, err = config.loadIdentity(); err != nil {
+		return nil, chosen, err
 	}
 	return k, chosen, nil
 }
@@ -216,20 +212,11 @@ func (k *Keeper) Run(ctx context.Context) error {
 	if listener := k.listeners["admin"]; listener != nil {
 		admin := process.Admin{
 			Listener: listener, Metrics: k.metrics, Ready: k.member.ready, Status: k.status, Log: k.log,
-			Pages: map[string]http.HandlerFunc{"/primary": k.servePrimary},
+			Pages: map[string]http.HandlerFunc{"/primary": k.servePrimary}, ReadyExcept: map[string]func() error{"reads": k.member.answers},
 		}
 		serve(func() error { return admin.Run(serving) })
 	}
 	return group.Wait()
-}
-
-// servePrimary answers every method, because HAProxy checks with OPTIONS by default.
-func (k *Keeper) servePrimary(w http.ResponseWriter, _ *http.Request) {
-	if role, _ := k.member.Role(); !role.Open {
-		http.Error(w, "closed", http.StatusServiceUnavailable)
-		return
-	}
-	_, _ = fmt.Fprintln(w, "open")
 }
 
 // Status is the content of the keeper's status page.

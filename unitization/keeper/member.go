@@ -89,6 +89,8 @@ type member struct {
 	changed, roleChanged chan struct{}
 	evidence             fence.Evidence
 	inspected            time.Time
+	// inspectedEra is the era in which the driver began to gather the evidence.
+	inspectedEra uint64
 }
 
 // parts are what a member needs from outside.
@@ -360,7 +362,7 @@ func (m *member) prepare(ctx context.Context) (fence.Launch, error) {
 		m.launch, m.down = launch, nil
 		if m.server != nil { // a new server has carried out no order
 			m.era++
-			m.core.holds, m.state.Open = false, false
+			m.core.holds, m.state.Open, m.evidence.Admission = false, false, fence.Admission{}
 		}
 	})
 	return launch, err
@@ -393,17 +395,4 @@ func (m *member) serverEnded(started time.Time, exit fuse.Exit) {
 		}
 	})
 	signal(m.wake)
-}
-
-// ready returns an error while the database doesn't answer. It doesn't depend on orders, because the agent must reach a keeper that has none.
-func (m *member) ready() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch {
-	case m.down != nil:
-		return m.down
-	case !m.answered || m.silence > 0 || m.stopping:
-		return errors.New("the database doesn't answer")
-	}
-	return nil
 }

@@ -313,8 +313,11 @@ func (m *realMember) run(dsn, sql string, results ...any) error {
 
 // asApp runs a query without the application's preference for a primary. Its isolation level also lets it read at a member that doesn't follow yet.
 func (m *realMember) asApp(sql string, results ...any) error {
-	return m.run(fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable&default_transaction_isolation=read%%20committed",
-		local.AppUser, m.e.group.AppPassword, m.Address, local.AppDatabase), sql, results...)
+	return m.run(m.appDSN()+"&default_transaction_isolation=read%20committed", sql, results...)
+}
+
+func (m *realMember) appDSN() string {
+	return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", local.AppUser, m.e.group.AppPassword, m.Address, local.AppDatabase)
 }
 
 func (m *realMember) write() error {
@@ -339,7 +342,7 @@ func (m *realMember) awaitOpen() {
 	eventually(m.e.t, m.Name+" is open", func() error { return errors.Join(m.page("/primary", http.StatusOK), m.write()) })
 }
 
-// awaitClosed waits until the member serves reads, but no writes.
+// awaitClosed waits until the member answers, but takes no writes. It must be ready exactly if it serves the reads of applications.
 func (m *realMember) awaitClosed() {
 	m.e.t.Helper()
 	eventually(m.e.t, m.Name+" is closed", func() error {
@@ -347,8 +350,34 @@ func (m *realMember) awaitClosed() {
 		if err := m.asApp("SELECT pg_is_in_recovery()", &closed); err != nil || !closed {
 			return fmt.Errorf("in recovery: %v, error: %v", closed, err)
 		}
+		ready := http.StatusOK
+		if m.run(m.appDSN(), "SELECT 1", new(int)) != nil {
+			ready = http.StatusServiceUnavailable
+		}
+		return errors.Join(m.page("/primary", http.StatusServiceUnavailable), m.page("/readyz", ready), m.page("/readyz?exclude=reads", http.StatusOK))
+	})
+}
+
+// checkReadOnlyDefault gives an open primary a default that stops the writes of applications, and removes it again.
+func (m *realMember) checkReadOnlyDefault() {
+	t, dir := m.e.t, m.config.Postgres.DataDir
+	path := filepath.Join(dir, "postgresql.conf")
+	before, err := os.ReadFile(path)
+	must(t, err)
+	lock, err := os.ReadFile(filepath.Join(dir, "postmaster.pid"))
+	must(t, err)
+	var pid int
+	_, err = fmt.Sscan(string(lock), &pid)
+	must(t, err)
+	must(t, errors.Join(os.WriteFile(path, fmt.Appendf(nil, "%s\ndefault_transaction_read_only = on\n", before), 0o600), syscall.Kill(pid, syscall.SIGHUP)))
+	eventually(t, "the primary serves only reads", func() error {
 		return errors.Join(m.page("/primary", http.StatusServiceUnavailable), m.page("/readyz", http.StatusOK))
 	})
+	must(t, os.WriteFile(path, before, 0o600))
+	m.awaitCheck(fence.CheckConnections, fence.Green, "")
+	must(t, m.page("/primary", http.StatusServiceUnavailable)) // the server has not read the file yet
+	must(t, syscall.Kill(pid, syscall.SIGHUP))
+	m.awaitOpen()
 }
 
 // awaitEnd waits until the member refuses connections. It returns the time of the last look at which it accepted one.
@@ -388,6 +417,7 @@ func TestKeepersWithPostgres(t *testing.T) {
 	b.obey(standing)
 	a.awaitOpen()
 	must(t, a.page("/status", http.StatusOK))
+	a.checkReadOnlyDefault()
 
 	t.Log("the fuse is killed, and the next keeper needs a new signature")
 	old, err := a.sign(standing)

@@ -107,13 +107,17 @@ func (r *run) makeRoom(ctx context.Context) {
 	}
 }
 
+func (f *facts) admission() fence.Admission {
+	return family.Admission(f.variables, strings.HasPrefix(f.variables["init_connect"], refuseLogin))
+}
+
 func (f *facts) connections() fence.Check {
 	p := problems{name: fence.CheckConnections, found: append(family.ReadOnlySessions(f.variables), f.entrance...)}
 	switch {
 	case f.freeConnections < room:
 		p.red("Raise max_connections, or limit the applications' accounts with MAX_USER_CONNECTIONS.",
 			"Only %d of %s connections are free, so other members may be unable to follow this one.", f.freeConnections, f.variables["max_connections"])
-	case strings.HasPrefix(f.variables["init_connect"], refuseLogin):
+	case f.admission().RefusesReads != "":
 		p.yellow("See the check order.", "The member refuses applications until it follows or opens.")
 	}
 	return p.or("%d of %s connections are free.", f.freeConnections, f.variables["max_connections"])

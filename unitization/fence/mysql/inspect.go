@@ -78,7 +78,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	major, minor, _ := parseVersion(f.variables["version"])
 	return fence.Evidence{
 		Checks: f.checks(), Version: fmt.Sprintf("%d.%d", major, minor), Lineage: f.own.lineage, Instance: fmt.Sprintf("%x", instance[:8]),
-		Lag: f.lag, LagBytes: f.lagBytes, Settings: f.shared(),
+		Lag: f.lag, LagBytes: f.lagBytes, Settings: f.shared(), Admission: f.admission(),
 	}
 }
 

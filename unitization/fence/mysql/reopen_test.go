@@ -88,6 +88,9 @@ func TestReadOnlySessionsAreRedAndStopNoDisaster(t *testing.T) {
 	g.sql("b", "SET GLOBAL tx_read_only = ON; STOP SLAVE SQL_THREAD")
 	g.write("a", 2)
 	g.expectCheck("b", open("a", 0), fence.CheckConnections, "Red tx_read_only is ON")
+	if got := g.Node("b").Database.Inspect(t.Context(), g.Task("b", open("a", 0))).Admission; !got.Known || got.RefusesWrites == "" || got.RefusesReads != "" {
+		t.Errorf("got %+v, want a member that serves only reads", got)
+	}
 	g.Must(g.Try(t.Context(), "b", fence.Order{Action: fence.Fence, Token: 10}, nil))
 	g.Move(10, "b")
 	g.expectAllWrites("b")

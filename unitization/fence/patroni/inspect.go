@@ -97,6 +97,9 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 		return fence.Evidence{Checks: []fence.Check{noFence, failed}}
 	}
 	e := fence.Evidence{Version: f.Version, Lineage: f.Lineage, Instance: v.leader.address + f.Folder, Settings: map[string]string{"archive_mode": "on"}}
+	if e.Admission.Known = true; f.ReadOnly {
+		e.Admission.RefusesWrites = "default_transaction_read_only is on: remove it from the cluster's configuration, and reload"
+	}
 	for _, name := range equalSettings {
 		e.Settings[name] = f.Settings[name]
 	}

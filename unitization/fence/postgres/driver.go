@@ -33,6 +33,8 @@ type Driver struct {
 	repairs  background
 	loaded   atomic.Int64
 	readBack atomic.Pointer[readBack]
+	// readOnly is the last answer of sessionsAreReadOnly.
+	readOnly atomic.Bool
 	// fencing is set while Fence restarts an open primary.
 	fencing atomic.Bool
 	// chosen is the token of a Promote since the server's last start, or 0. Open then doesn't wait for other members, which may be lost.

@@ -96,6 +96,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		d.noteReached(ctx)
 	}
 	tried := d.tryFiles(ctx, f)
+	evidence.Admission = d.admission(ctx, f, tried)
 	tools, errTools := d.toolsVersion(ctx)
 	add(checkPrivileges(f, d.config), checkSettings(f, evidence.Version, tools, errTools), checkSessions(f), checkRestart(f, tried, d.config.role()))
 	uses, errUnlogged := d.unlogged.measure(d.data)

@@ -70,6 +70,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	evidence := fence.Evidence{
 		Checks: append(f.checks(), family.CheckDisk(free, total)), Version: fmt.Sprintf("%d.%d", major, minor),
 		Lineage: f.own.lineage, Instance: f.own.uuid, Lag: f.lag, LagBytes: f.lagBytes, Settings: map[string]string{},
+		Admission: family.Admission(f.variables, f.variables["offline_mode"] == "ON"),
 	}
 	if f.blocksCopy {
 		evidence.Checks = append(evidence.Checks, family.Yellow(fence.CheckCopy, "Wait for the copy, or bring another replica back.",

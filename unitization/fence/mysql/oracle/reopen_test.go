@@ -69,6 +69,9 @@ func TestReadOnlySessionsAreRedAndStopNoDisaster(t *testing.T) {
 	g.sql("b", "SET GLOBAL transaction_read_only = ON; STOP REPLICA SQL_THREAD")
 	g.write("a", 2)
 	g.shows("b", open("a", 0), fence.CheckConnections, fence.Red, "transaction_read_only is ON")
+	if got := g.inspect("b", open("a", 0)).Admission; !got.Known || got.RefusesWrites == "" || got.RefusesReads != "" {
+		t.Errorf("got %+v, want a member that serves only reads", got)
+	}
 	g.Must(g.Try(t.Context(), "b", fence.Order{Action: fence.Fence, Token: 10}, nil))
 	g.Move(10, "b")
 	g.complete("b")

@@ -96,6 +96,18 @@ const ErrantPrimaryRemedy = "Stop the other members' keepers, and empty their da
 
 var setsReadOnly = regexp.MustCompile(`(?i)\btransaction\b[^;]*\bread\s+only\b|\b(tx|transaction)_read_only\s*:?=\s*['"]?(1|on|true)\b`)
 
+// Admission returns what a server with these global variables lets applications do. turnsAway says that it refuses their logins.
+func Admission(variables Row, turnsAway bool) fence.Admission {
+	a := fence.Admission{Known: true}
+	if turnsAway {
+		a.RefusesReads = "it turns their logins away: see the checks in /status"
+	}
+	if found := ReadOnlySessions(variables); len(found) > 0 {
+		a.RefusesWrites = found[0].Finding + " " + found[0].Remedy
+	}
+	return a
+}
+
 // ReadOnlySessions returns a red finding for each global variable that makes the sessions of applications read-only at an open member.
 func ReadOnlySessions(variables Row) (found []fence.Check) {
 	const effect = "so applications can't write while this member is the primary."
