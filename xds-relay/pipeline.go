@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -145,21 +144,17 @@ func rulesOf(declared []catalog.Rules) *permitpb.RulesResponse {
 // report adds the state of the pipeline to the status page.
 func (p *pipeline) report(s *Status) {
 	s.Silent = p.catalog.Silent()
-	p.catalog.Read(func(c *catalog.Catalog) {
-		s.Withdrawn = slices.Sorted(slices.Values(c.Withdrawn()))
-		for _, r := range c.Rejected() {
-			s.Problems = append(s.Problems, fmt.Sprintf("feed %s: %s %q: %s", r.Feed, r.Kind, r.Key, r.Reason))
+	p.catalog.Read(func(c *catalog.Catalog) { s.Withdrawn = slices.Sorted(slices.Values(c.Withdrawn())) })
+	for _, problem := range p.problems() {
+		if problem.Service != "" {
+			problem.Message = "service " + problem.Service + ": " + problem.Message
 		}
-	})
+		if !slices.Contains(s.Problems, problem.Message) { // most concern every class
+			s.Problems = append(s.Problems, problem.Message)
+		}
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Resources = p.renditions[0].resources.Report()
-	for _, r := range p.renditions {
-		for _, problem := range r.problems() {
-			if !slices.Contains(s.Problems, problem) { // most concern every class
-				s.Problems = append(s.Problems, problem)
-			}
-		}
-	}
 	s.Rendered = p.rendered()
 }

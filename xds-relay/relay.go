@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -53,6 +54,8 @@ type Relay struct {
 	cut       *cut.Cut
 	permits   *permits
 	loads     *loads
+
+	problemsGauge *prometheus.GaugeVec
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it leaves nothing open.
@@ -117,7 +120,8 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if err != nil {
 		return nil, err
 	}
-	metrics.MustRegister(r.xds.RejectedGauge())
+	r.problemsGauge = newProblemsGauge()
+	metrics.MustRegister(r.xds.RejectedGauge(), r.problemsGauge)
 	operators := grpc.NewServer()
 	r.xds.RegisterClientStatus(operators)
 	r.admin.GRPC = operators
@@ -225,6 +229,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	group.Go(func() error { return r.permits.report(ctx) })
 	group.Go(func() error { return r.permits.stores.run(ctx) })
 	group.Go(func() error { return r.loads.run(ctx) })
+	group.Go(func() error { return r.reportProblems(ctx) })
 	group.Go(func() error { return r.cut.Run(ctx, r.log) })
 	group.Go(func() error {
 		defer r.leaving.Wait()

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -183,17 +182,6 @@ func (r *rendition) update(u discovery.Update, reports bool) (err error) {
 		_, err = r.renderer.Update(u.Catalog, u.Changed, r.resources)
 	}
 	return err
-}
-
-// problems lists services that can't be rendered, and those to which every call is refused.
-func (r *rendition) problems() (all []string) {
-	if r.missed != nil {
-		return nil // catchUp uses the renderer
-	}
-	for _, f := range slices.Concat(r.renderer.Failed(), r.renderer.Refused()) {
-		all = append(all, fmt.Sprintf("service %s: %v", f.Service, f.Err))
-	}
-	return all
 }
 
 // served returns the resources in the form that package serve needs.

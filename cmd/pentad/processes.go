@@ -29,7 +29,7 @@ type runner interface{ Run(context.Context) error }
 func newServerCommand() *cobra.Command {
 	cmd := processCommand("server", "Run a federation server: it replicates the intent, serves the API, and forwards the feeds",
 		func(config server.Config, log *slog.Logger) (*server.Server, error) {
-			config.DataPlanes = v1alpha1.DataPlanes{Check: render.Check, Gaps: render.Gaps}
+			config.DataPlanes = v1alpha1.DataPlanes{Check: render.Check, CheckSize: render.CheckSize, Gaps: render.Gaps}
 			return server.New(config, log)
 		})
 	cmd.Long += `

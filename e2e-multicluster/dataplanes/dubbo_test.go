@@ -21,16 +21,17 @@ func TestDubboCallsThroughEnvoyFollowEndpointsAndShards(t *testing.T) {
 	e.replace()
 	e.settle("an instance was replaced", 0)
 
-	// A switchover takes half a minute in a new estate, so only the test of MOSN has one. This freeze comes from a golden file.
-	relay := serveGoldenAt(t, "envoy-dubbo.yaml", func(string) string { return fmt.Sprint(p.host, ":", p.serve(e.units["rz01"])["dubbo"]) })
-	const name = "Envoy with a freeze"
-	free := freeAddresses(t, 3)
-	config := e.printBootstrap("envoy", name, "--relay", relay, "--single-relay", "--listen", free[0], "--admin", free[1],
-		"--dubbo", portTo(free[2], "orders", "rpc"))
-	e.proxies = append(e.proxies, startEnvoy(t, name, free[0], free[1], "delta", config))
-	e.planes = []dataPlane{p.plane(name, "dubbo", free[2], envoyRefusal)}
-	e.expect("orders", "25", "rz01")
-	e.expect("orders", "24", refusedCall)
+	// A switchover takes half a minute in a new estate, so only the test of MOSN has one. These freezes come from golden files.
+	for _, name := range []string{"envoy-dubbo", "envoy-scattered"} {
+		relay := serveGoldenAt(t, name+".yaml", func(string) string { return fmt.Sprint(p.host, ":", p.serve(e.units["rz01"])["dubbo"]) })
+		free := freeAddresses(t, 3)
+		config := e.printBootstrap("envoy", name, "--relay", relay, "--single-relay", "--listen", free[0], "--admin", free[1],
+			"--dubbo", portTo(free[2], "orders", "rpc"))
+		e.proxies = append(e.proxies, startEnvoy(t, name, free[0], free[1], "delta", config))
+		e.planes = []dataPlane{p.plane(name, "dubbo", free[2], envoyRefusal)}
+		e.expect("orders", "25", "rz01")
+		e.expect("orders", "24", refusedCall)
+	}
 
 	for _, proxy := range e.proxies {
 		if rejected := proxy.rejected(); len(rejected) > 0 {

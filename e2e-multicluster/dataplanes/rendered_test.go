@@ -62,6 +62,18 @@ func TestEnvoyRoutesCallsByWhatRelaysRender(t *testing.T) {
 			{host: "orders", status: 200, answer: "127.1.0.1 HTTP/2.0"},
 			{host: "orders", path: "/hang", status: 504},
 		}, grpc: map[string]codes.Code{"": codes.DeadlineExceeded}},
+		"envoy-scattered.yaml": {http: []request{
+			{host: "orders", path: "/create", headers: shard("87"), status: 200},
+			{host: "orders", path: "/create", headers: shard("86"), status: 409},
+			{host: "orders", path: "/shop.Catalog/List", headers: shard("86"), status: 200},
+			{host: "orders", path: "/shop.Orders/get?a=/b", headers: shard("86"), status: 200},
+			{host: "orders", path: "/shop.Orders/getAndDelete", headers: shard("86"), status: 409},
+			{host: "orders", path: "/orders/7?a=/b", headers: shard("86"), status: 200},
+			{host: "orders", path: "/orders/7/cancel", headers: shard("86"), status: 409},
+			{host: "orders", path: "/orders/?7", headers: shard("86"), status: 409},
+			{host: "orders", path: "/live/7", headers: shard("86"), status: 409}, // no WebSocket
+			{host: "orders", path: "/orders/7", headers: shard("100"), status: 400},
+		}, grpc: map[string]codes.Code{"86": codes.FailedPrecondition}},
 		"envoy-units.yaml": {http: []request{
 			{host: "orders", path: "/create", headers: shard("25"), status: 200, answer: "127.1.0.1"},
 			{host: "orders", path: "/create", headers: shard("99"), status: 200, answer: "127.3.0.1"},

@@ -34,6 +34,7 @@ func served(object v1alpha1.Object, problems []survey.Problem, reported bool) ob
 	}
 	o := troubled(object, v1alpha1.Conditions(object), texts, v1alpha1.ConditionServed, reason, v1alpha1.ReasonFullyServed,
 		"the relays that report serve everything, and no data plane rejects it")
+	o.Urgent = reason == v1alpha1.ReasonNotServed
 	if !reported {
 		o.Condition.Status, o.Condition.Reason = metav1.ConditionFalse, v1alpha1.ReasonNoRelayReports
 		o.Condition.Message = "it is unknown what data planes get, because no relay reports: see `pentad status`"

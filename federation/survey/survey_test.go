@@ -118,6 +118,30 @@ const (
 	sick    = modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY
 )
 
+func TestAPolicyIsUnreachableWhileOnlyAStandbyCellIsHealthy(t *testing.T) {
+	e := newEstate(t)
+	e.exports("a", sick, "orders")
+	e.exports("b", healthy, "orders")
+	e.policy("orders")
+	for active, want := range map[string]int{"rz01.a": 1, "rz01.b": 0} {
+		owners, err := model.Encode(&modelpb.Ownership{Unitization: "users", Shards: 1, Epoch: 1, Ranges: []*modelpb.OwnedRange{
+			{Unit: "rz01", Cells: []string{active}, Since: 1, State: modelpb.RangeState_RANGE_STATE_OPEN},
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := e.survey()
+		s.catalog.Apply(feed.IntentID, feed.Batch{Records: []*feed.Record{
+			{Kind: model.KindOwnership, Key: "users", Value: owners},
+			{Kind: v1alpha1.KindUnitization, Key: "users", Value: []byte(
+				`{"spec": {"shards": 1, "units": [{"name": "rz01", "cells": [{"center": "a"}, {"center": "b"}]}], "services": [{"name": "orders"}]}}`)},
+		}})
+		if got := s.Unreachable(); len(got) != want {
+			t.Errorf("%s is active: got %v", active, got)
+		}
+	}
+}
+
 func TestPoliciesWithoutHealthyEndpointsAreFound(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*estate)

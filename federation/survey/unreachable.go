@@ -21,8 +21,7 @@ type Unreachable struct {
 	Message string `json:"message"`
 }
 
-// Unreachable returns these policies, sorted by name. It omits services that are bound to units, because the ownership
-// map decides where their calls go.
+// Unreachable returns these policies, sorted by name.
 func (s *Survey) Unreachable() (all []Unreachable) {
 	for p := range s.declared.Policies() {
 		if reason, message := s.check(p); reason != "" {
@@ -34,17 +33,37 @@ func (s *Survey) Unreachable() (all []Unreachable) {
 
 func (s *Survey) check(p *v1alpha1.ServicePolicy) (reason, message string) {
 	service, exported := s.catalog.Service(p.Spec.Service)
-	switch {
-	case !exported:
+	if !exported {
 		return v1alpha1.ReasonNotExported, fmt.Sprintf("no cluster exports service %q: check spec.service and the registries",
 			p.Spec.Service)
-	case service.Units != nil:
-		return "", ""
 	}
-	if message := Unserved(service, s.callers); message != "" {
+	if service.Units != nil {
+		message = unservedShards(service)
+	} else {
+		message = Unserved(service, s.callers)
+	}
+	if message != "" {
 		return v1alpha1.ReasonNoHealthyEndpoint, message
 	}
 	return "", ""
+}
+
+// unservedShards says how many shards of a service with units have no healthy endpoint in an active cell. Empty: all have one.
+func unservedShards(service *catalog.Service) string {
+	healthy := map[string]bool{}
+	for _, c := range service.Units.Cells {
+		healthy[c.Name] = len(healthyIn(&catalog.Service{Ports: service.Ports, Clusters: c.Clusters})) > 0
+	}
+	unserved := service.Units.Shards
+	for _, r := range service.Units.Ranges {
+		if slices.ContainsFunc(r.Cells, func(cell string) bool { return healthy[cell] }) {
+			unserved -= r.To - r.From + 1
+		}
+	}
+	if unserved == 0 {
+		return service.Units.Refused
+	}
+	return fmt.Sprintf("the calls of %d shards find no healthy endpoint in an active cell: see `pentad service %s`", unserved, service.Name)
 }
 
 // Unserved says which callers of a service that is not bound to units find no healthy endpoint, and what to do. Empty: all find one.

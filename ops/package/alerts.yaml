@@ -224,6 +224,20 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} waits for other servers, and takes part in nothing"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-server-is-not-enrolled
+  - alert: PentadServiceNotServed
+    expr: pentad_xds_problems{reason="NotServed"} > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "Relay {{ $labels.instance }} can't serve a service: see pentad services --problems"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#relays-dont-serve-a-service-fully
+  - alert: PentadServicePartlyServed
+    expr: pentad_xds_problems{reason!="NotServed"} > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "Relay {{ $labels.instance }} has {{ $value }} problems of the kind {{ $labels.reason }}: see pentad services --problems"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#relays-dont-serve-a-service-fully
   - alert: PentadPolicyRejected
     expr: pentad_xds_rejected_policies > 0
     for: 1m

@@ -36,7 +36,7 @@ func Absent(typeURL, name string, v View) (Resource, bool) {
 		case typeURL == TypeListener:
 			r, err = inlineListener(name, routes)
 		case typeURL == TypeGenericRoute:
-			r, err = genericRoutes(routes)
+			r, err = genericRoutes(routes, nil)
 		case v.Class == ClassMOSN:
 			r, err = encode(TypeRoute, name, routeConfiguration(name, mosnRefuse(anyPath(), 503)))
 		default:

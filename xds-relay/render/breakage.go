@@ -49,8 +49,6 @@ const (
 	breakStamp
 	// breakLast routes the calls that match no other route.
 	breakLast
-	// breakCap does not limit the number of routes.
-	breakCap
 	// breakRefused routes a service like one without units if the owner of its shards is unknown.
 	breakRefused
 	// breakStale keeps the routes if only the reach of a cell has changed.

@@ -11,7 +11,6 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -23,9 +22,7 @@ func Check(policy *v1alpha1.ServicePolicySpec) (errs field.ErrorList) {
 		errs = append(errs, CheckMatch(path.Child("routes").Index(i).Child("match"), r.Match)...)
 	}
 	s := &catalog.Service{Name: policy.Service, Policy: policy, Ports: []*modelpb.Port{{Name: "port", Number: 80}}}
-	for center := range policy.Weights {
-		s.Clusters = append(s.Clusters, catalog.ClusterEndpoints{Cluster: center, Center: center, Region: center})
-	}
+	s.Clusters = weightedCenters(policy)
 	v := View{Class: ClassEnvoy, Region: "any", Center: "any"}
 	if n := len(v.policyPools(s)); n > maxPolicyPools {
 		return append(errs, field.Forbidden(path, fmt.Sprintf(
@@ -45,9 +42,6 @@ func Check(policy *v1alpha1.ServicePolicySpec) (errs field.ErrorList) {
 
 // validateResource applies the rules that Envoy's API declares for its fields.
 func validateResource(r Resource) error {
-	if len(r.Body) > feed.MaxValue {
-		return fmt.Errorf("its routes have %d bytes, but may have %d: use fewer routes", len(r.Body), feed.MaxValue)
-	}
 	packed := &anypb.Any{}
 	if err := proto.Unmarshal(r.Body, packed); err != nil {
 		return err

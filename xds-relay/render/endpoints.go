@@ -24,7 +24,7 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 	assignment := &endpointv3.ClusterLoadAssignment{ClusterName: name}
 	if v.Class == ClassMOSN {
 		assignment.Endpoints = nearestTier(arranged, state)
-		return encode(TypeEndpoint, name, assignment)
+		return v.encodeEndpoints(assignment)
 	}
 	for priority, shares := range arranged {
 		for _, share := range shares {
@@ -40,7 +40,7 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 			l.LoadBalancingWeight = nil
 		}
 	}
-	return encode(TypeEndpoint, name, assignment)
+	return v.encodeEndpoints(assignment)
 }
 
 // localities returns the endpoints of a tier's share that have the given state. There is one locality for each cluster, side of a

@@ -3,8 +3,8 @@ package render
 import (
 	"errors"
 	"net/netip"
+	"slices"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	treev3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -15,6 +15,8 @@ import (
 	genericv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/generic_proxy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
+
+	"pentad.dev/pentad/federation/catalog"
 )
 
 // dubboListener leads Dubbo calls to the routes of one port. It uses generic_proxy, because dubbo_proxy crashes Envoy when a server closes
@@ -33,35 +35,47 @@ func dubboListener(name string, at netip.AddrPort, routeName string) (Resource, 
 	})
 }
 
-// genericRoutes converts the routes of a port, which suit gRPC clients, for generic_proxy. Its RouteConfiguration has no metadata, so that
-// goes into the action of the last route, which matches every call.
-func genericRoutes(config *routev3.RouteConfiguration, needs ...Name) (Resource, error) {
-	routes := config.GetVirtualHosts()[0].GetRoutes()
-	last, err := genericAction(routes[len(routes)-1], config.GetMetadata())
-	if err != nil {
+// dubboRoutes is like httpRoutes, for generic_proxy.
+func (f *refiner) dubboRoutes(config *routev3.RouteConfiguration) (Resource, error) {
+	if err := f.onlyLanes(config.GetVirtualHosts()[0]); err != nil {
 		return Resource{}, err
 	}
-	var list []*treev3.Matcher_MatcherList_FieldMatcher
-	for _, r := range routes[:len(routes)-1] {
-		if r.GetMatch().GetPathMatchPolicy() != nil {
-			continue // a read of HTTP
+	return genericRoutes(config, f.service.Units, needsOf(config)...)
+}
+
+// genericRoutes converts the routes of a port, which suit gRPC clients, for generic_proxy. Its RouteConfiguration has no metadata, so that
+// goes into the action of the last route, which matches every call. units is nil for a service without any.
+func genericRoutes(config *routev3.RouteConfiguration, units *catalog.Units, needs ...Name) (Resource, error) {
+	var b treeBuilder
+	routes := config.GetVirtualHosts()[0].GetRoutes()
+	last := b.genericAction(routes[len(routes)-1], config.GetMetadata())
+	reads, writes := byKind(routes[:len(routes)-1])
+	branches := b.genericBranches(writes)
+	if len(reads) > len(writes) {
+		if forms := b.dubboReads(units.Reads); len(forms) > 0 {
+			forReads := &treev3.Matcher_OnMatch_Matcher{Matcher: firstOf(b.genericBranches(reads), last)}
+			branches = slices.Insert(branches, 0, &branch{Predicate: oneHolds(forms...), OnMatch: &treev3.Matcher_OnMatch{OnMatch: forReads}})
 		}
-		match, matchErr := genericMatch(r)
-		action, actionErr := genericAction(r, nil)
-		if err := errors.Join(matchErr, actionErr); err != nil {
-			return Resource{}, err
+	}
+	if b.err != nil {
+		return Resource{}, b.err
+	}
+	generic := &genericv3.RouteConfiguration{Name: config.GetName(), Routes: firstOf(branches, last)}
+	return encodeRoutes(TypeGenericRoute, config.GetName(), generic, needs...)
+}
+
+func (b *treeBuilder) genericBranches(routes []*routev3.Route) (all []*branch) {
+	for _, r := range routes {
+		if r.GetMatch().GetPathMatchPolicy() == nil { // not a read of HTTP
+			all = append(all, &branch{Predicate: b.genericMatch(r), OnMatch: b.genericAction(r, nil)})
 		}
-		list = append(list, &treev3.Matcher_MatcherList_FieldMatcher{Predicate: match, OnMatch: action})
 	}
-	tree := &treev3.Matcher{OnNoMatch: last}
-	if len(list) > 0 {
-		tree.MatcherType = &treev3.Matcher_MatcherList_{MatcherList: &treev3.Matcher_MatcherList{Matchers: list}}
-	}
-	return encode(TypeGenericRoute, config.GetName(), &genericv3.RouteConfiguration{Name: config.GetName(), Routes: tree}, needs...)
+	return all
 }
 
 // genericMatch converts the match of a route. For Dubbo, the host is the interface, and properties are attachments.
-func genericMatch(r *routev3.Route) (*treev3.Matcher_MatcherList_Predicate, error) {
+func (b *treeBuilder) genericMatch(r *routev3.Route) *predicate {
+	var all []*predicate
 	request := &requestv3.RequestMatcher{}
 	if isRead(r) {
 		service, method := rpcName(r.GetMatch())
@@ -71,6 +85,10 @@ func genericMatch(r *routev3.Route) (*treev3.Matcher_MatcherList_Predicate, erro
 	}
 	for _, h := range r.GetMatch().GetHeaders() {
 		value := h.GetStringMatch()
+		if shards := value.GetSafeRegex(); shards != nil { // it may be too long for a RequestMatcher
+			all = append(all, b.matches(&requestv3.PropertyMatchInput{PropertyName: h.GetName()}, shards.GetRegex()))
+			continue
+		}
 		if shards := h.GetRangeMatch(); shards != nil {
 			value = &matcherv3.StringMatcher{
 				MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: numbersIn(shards)}},
@@ -78,31 +96,27 @@ func genericMatch(r *routev3.Route) (*treev3.Matcher_MatcherList_Predicate, erro
 		}
 		request.Properties = append(request.Properties, &requestv3.KeyValueMatchEntry{Name: h.GetName(), StringMatch: value})
 	}
-	input, inputErr := extension("request", &requestv3.RequestMatchInput{})
-	match, matchErr := extension("request", request)
-	return &treev3.Matcher_MatcherList_Predicate{MatchType: &treev3.Matcher_MatcherList_Predicate_SinglePredicate_{
-		SinglePredicate: &treev3.Matcher_MatcherList_Predicate_SinglePredicate{
-			Input: input, Matcher: &treev3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: match},
-		},
-	}}, errors.Join(inputErr, matchErr)
+	if len(all) == 0 || proto.Size(request) > 0 {
+		all = append(all, &predicate{MatchType: &treev3.Matcher_MatcherList_Predicate_SinglePredicate_{
+			SinglePredicate: &treev3.Matcher_MatcherList_Predicate_SinglePredicate{
+				Input:   b.extension("request", &requestv3.RequestMatchInput{}),
+				Matcher: &treev3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: b.extension("request", request)},
+			},
+		}})
+	}
+	return allHold(all...)
 }
 
 // genericAction converts the action of a route. generic_proxy can't answer by itself, so a route refuses calls by a cluster that doesn't
 // exist. There are no retries, because it would also repeat calls that a server has received.
-func genericAction(r *routev3.Route, metadata *corev3.Metadata) (*treev3.Matcher_OnMatch, error) {
+func (b *treeBuilder) genericAction(r *routev3.Route, metadata *corev3.Metadata) *treev3.Matcher_OnMatch {
 	cluster := r.GetRoute().GetCluster()
 	if refuses(r) {
 		cluster = nowhere
 	}
-	action, err := extension("route", &actionv3.RouteAction{
+	return b.action("route", &actionv3.RouteAction{
 		ClusterSpecifier: &actionv3.RouteAction_Cluster{Cluster: cluster}, Timeout: r.GetRoute().GetTimeout(), Metadata: metadata,
 	})
-	return &treev3.Matcher_OnMatch{OnMatch: &treev3.Matcher_OnMatch_Action{Action: action}}, err
-}
-
-func extension(name string, config proto.Message) (*xdscorev3.TypedExtensionConfig, error) {
-	packed, err := pack(config)
-	return &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: packed}, err
 }
 
 // genericMetadata returns the encoded metadata in an encoded RouteConfiguration of generic_proxy.
@@ -118,15 +132,20 @@ func genericClusters(encoded []byte) (names []string) {
 	if proto.Unmarshal(encoded, config) != nil {
 		return nil
 	}
+	var walk func(*treev3.Matcher)
 	add := func(on *treev3.Matcher_OnMatch) {
-		action := &actionv3.RouteAction{}
-		if on.GetAction().GetTypedConfig().UnmarshalTo(action) == nil && action.GetCluster() != nowhere {
+		if action := (&actionv3.RouteAction{}); on.GetMatcher() != nil {
+			walk(on.GetMatcher())
+		} else if on.GetAction().GetTypedConfig().UnmarshalTo(action) == nil && action.GetCluster() != nowhere {
 			names = append(names, action.GetCluster())
 		}
 	}
-	for _, m := range config.GetRoutes().GetMatcherList().GetMatchers() {
-		add(m.GetOnMatch())
+	walk = func(tree *treev3.Matcher) {
+		for _, m := range tree.GetMatcherList().GetMatchers() {
+			add(m.GetOnMatch())
+		}
+		add(tree.GetOnNoMatch())
 	}
-	add(config.GetRoutes().GetOnNoMatch())
+	walk(config.GetRoutes())
 	return names
 }

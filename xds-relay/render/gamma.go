@@ -19,7 +19,7 @@ import (
 // The files gamma*.go render the routes of the Gateway API for services (GAMMA). They take the place of a policy's routes and split, for the
 // callers in the relay's own cluster. The catalog gives no routes to a service with units, and no such backends.
 
-// maxGammaBytes limits the routes of a port. The rest of a record is left for what addRoutes adds.
+// maxGammaBytes limits the routes of a port. The rest of a record is left for what httpRoutes adds.
 const maxGammaBytes = feed.MaxValue / 2
 
 // withGamma returns a service without its Routes, unless they apply to the view.

@@ -45,6 +45,9 @@ func TestAFrontThatIsTooLargeIsReported(t *testing.T) {
 	if failed := r.renderer.Failed(); len(failed) != 1 || failed[0].Service != frontName {
 		t.Errorf("got %v, want the front", failed)
 	}
+	if got := r.renderer.Problems(); len(got) != 1 || got[0].Service != "orders" {
+		t.Errorf("got %v, want a problem of the public service", got)
+	}
 }
 
 func TestTheNameOfAGatewaysListenerCarriesAnyText(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -31,7 +32,7 @@ func (t *unitTable) keyless() []*routev3.Route {
 			active[cell] = true
 		}
 	}
-	to := t.view.nearest(t.those(func(c *catalog.Cell) bool { return active[c.Name] }), t.port)
+	to := t.view.nearest(slices.DeleteFunc(slices.Clone(t.cells), func(c cellRendering) bool { return !active[c.cell.Name] }), t.port)
 	if to == nil {
 		return nil
 	}

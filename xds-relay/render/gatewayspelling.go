@@ -51,7 +51,7 @@ func withoutAliases() *mutationv3.HeaderMutation {
 // read /orders/*, pass a freeze, and be repeated or mirrored.
 func onlyPlainReads(host *routev3.VirtualHost) {
 	for _, r := range host.GetRoutes() {
-		if isRead(r) || r.GetMatch().GetPathMatchPolicy() != nil {
+		if takesOnlyReads(r) {
 			r.Match = also(r.Match, matching(":path", route.PlainTarget))
 		}
 	}

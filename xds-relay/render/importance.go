@@ -23,7 +23,7 @@ import (
 const (
 	// healthChecks begins the paths of gRPC's health checks, which are never dropped.
 	healthChecks = "/grpc.health.v1.Health/"
-	// maxImportanceBytes limits the routes of a port after this step. The rest of a record is left for what addRoutes adds.
+	// maxImportanceBytes limits the routes of a port after this step. The rest of a record is left for what httpRoutes adds.
 	maxImportanceBytes = feed.MaxValue * 3 / 4
 	// dropScale turns a share in 0.01 % into a weight in millionths.
 	dropScale = 100

@@ -2,6 +2,7 @@ package render
 
 import (
 	"regexp"
+	"sync"
 	"time"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -12,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/unitization/route"
 )
 
 const (
@@ -24,11 +26,18 @@ const (
 
 // mosnRoutes converts the routes of a port, which suit gRPC clients. The result serves HTTP, Dubbo and Bolt alike: MOSN treats attachments
 // as headers, and a route without a path matches every protocol.
-func mosnRoutes(routes []*routev3.Route, s *catalog.Service, p *modelpb.Port) []*routev3.Route {
+func mosnRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port) error {
 	var out []*routev3.Route
+	routes, allReads := host.GetRoutes(), sync.OnceValue(func() []*routev3.RouteMatch { return mosnAllReads(s.Units.Reads, p) })
 	for i, r := range routes {
-		match := mosnMatch(r.GetMatch())
+		match := mosnMatch(unmarked(r).GetMatch())
 		switch {
+		case len(out) > len(routes)+maxRefined*fewReads:
+			return errTooManyRoutes
+		case forAllReads(r):
+			for _, read := range allReads() {
+				out = append(out, mosnForward(also(read, match.GetHeaders()...), r.GetRoute()))
+			}
 		case isRead(r):
 			for _, read := range mosnReads(match, p) {
 				out = append(out, mosnForward(read, r.GetRoute()))
@@ -42,7 +51,8 @@ func mosnRoutes(routes []*routev3.Route, s *catalog.Service, p *modelpb.Port) []
 			out = append(out, mosnRefuse(known, frozen.status), mosnRefuse(match, noShard.status))
 		}
 	}
-	return out
+	host.Routes = out
+	return nil
 }
 
 // mosnMatch converts the headers of a match. MOSN reads neither range_match nor string_match.
@@ -51,6 +61,8 @@ func mosnMatch(match *routev3.RouteMatch) *routev3.RouteMatch {
 	for _, h := range match.GetHeaders() {
 		if shards := h.GetRangeMatch(); shards != nil {
 			out.Headers = append(out.Headers, regexMatch(h.GetName(), numbersIn(shards)))
+		} else if shards := h.GetStringMatch().GetSafeRegex(); shards != nil {
+			out.Headers = append(out.Headers, regexMatch(h.GetName(), shards.GetRegex()))
 		} else {
 			out.Headers = append(out.Headers, exactMatch(h.GetName(), h.GetStringMatch().GetExact()))
 		}
@@ -60,6 +72,35 @@ func mosnMatch(match *routev3.RouteMatch) *routev3.RouteMatch {
 
 // mosnReads returns a match for each form in which a declared read may come to a port.
 func mosnReads(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch {
+	service, method := rpcName(read)
+	return append(mosnByPath(read, p), mosnByName(also(anyPath(), read.GetHeaders()...), p, service, func(header string) *routev3.HeaderMatcher {
+		if method == "" {
+			return regexMatch(header, ".")
+		}
+		return exactMatch(header, method)
+	})...)
+}
+
+// mosnAllReads is like mosnReads, for all declared reads together.
+func mosnAllReads(declared []string, p *modelpb.Port) (out []*routev3.RouteMatch) {
+	for _, paths := range pathExpressions(readPaths(declared), "") {
+		out = append(out, mosnByPath(atExpression(anyPath(), paths), p)...)
+	}
+	for _, set := range methodSets(readPaths(declared)) {
+		out = append(out, mosnByName(anyPath(), p, set.service, func(header string) *routev3.HeaderMatcher { return regexMatch(header, "^"+set.methods+"$") })...)
+	}
+	for _, set := range httpSets(declared, "") {
+		for _, method := range set.Methods() {
+			if set.Method != route.WebSocket {
+				out = append(out, also(atExpression(anyPath(), set.Path), exactMatch(":method", method)))
+			}
+		}
+	}
+	return out
+}
+
+// mosnByPath returns the forms of a read in HTTP and gRPC.
+func mosnByPath(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch {
 	if p.GetProtocol() == modelpb.Protocol_PROTOCOL_GRPC {
 		return []*routev3.RouteMatch{read}
 	}
@@ -67,20 +108,17 @@ func mosnReads(read *routev3.RouteMatch, p *modelpb.Port) []*routev3.RouteMatch 
 	if model.HTTPVersion(p) != 1 {
 		out = append(out, also(read, regexMatch("content-type", "^application/grpc")))
 	}
-	if !mayBeRPC(p) {
-		return out
-	}
-	service, method := rpcName(read)
-	// SOFARPC appends a version to the interface.
-	call := also(also(anyPath(), read.GetHeaders()...), regexMatch("service", "^"+regexp.QuoteMeta(service)+"(?::|$)"))
-	for _, header := range []string{"method", "sofa_head_method_name"} { // Dubbo, SOFARPC
-		if method == "" {
-			out = append(out, also(call, regexMatch(header, ".")))
-		} else {
-			out = append(out, also(call, exactMatch(header, method)))
-		}
-	}
 	return out
+}
+
+// mosnByName returns the forms of a read in Dubbo and SOFARPC.
+func mosnByName(base *routev3.RouteMatch, p *modelpb.Port, service string, method func(header string) *routev3.HeaderMatcher) []*routev3.RouteMatch {
+	if !mayBeRPC(p) {
+		return nil
+	}
+	// SOFARPC appends a version to the interface.
+	call := also(base, regexMatch("service", "^"+regexp.QuoteMeta(service)+"(?::|$)"))
+	return []*routev3.RouteMatch{also(call, method("method")), also(call, method("sofa_head_method_name"))}
 }
 
 // also returns a copy of a match that needs more headers.

@@ -70,8 +70,8 @@ func TestRoutesOfAPolicyNeverChangeTheCellOfACall(t *testing.T) {
 			if got := action.GetTimeout().GetSeconds(); got != int64(rule+1) {
 				t.Fatalf("%s: got rule %d, want %d", c, got-1, rule)
 			}
-			if action.GetRetryPolicy() != nil && !isRead(firstMatch(before, c)) {
-				t.Fatalf("%s: a write is repeated", c)
+			if named := len(c.cell) == 1 && c.cell[0] == want.cell; (action.GetRetryPolicy() != nil) != (isDeclaredRead(plain.Units, c) && !named) {
+				t.Fatalf("%s: got the retries %v", c, action.GetRetryPolicy())
 			}
 		}
 	})

@@ -2,8 +2,6 @@ package render
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -78,32 +76,21 @@ type refiner struct {
 	reduced string
 }
 
-// refine returns routes with lanes and rules. If these are too many, it leaves out the lanes, and then the rules.
-func (f *refiner) refine(routes []*routev3.Route, rules []rule) ([]*routev3.Route, error) {
+// refine returns routes with lanes and rules. It fails early if they are too large.
+func (f *refiner) refine(routes []*routev3.Route, rules []rule) (out []*routev3.Route, _ error) {
 	if f.service.Policy == nil && len(f.pools.lanes) == 0 && len(rules) == 1 && rules[0].edit == nil && rules[0].weights == nil {
 		return routes, nil
 	}
-	out, err := f.refineAll(routes, f.pools.lanes, rules)
-	if errors.Is(err, errTooManyRoutes) {
-		f.reduced = fmt.Sprintf("lanes get no calls, because port %s would have more than %d routes: use fewer lanes or routes", f.port.GetName(), maxRefined)
-		out, err = f.refineAll(routes, nil, rules)
+	places, lanes := map[string]destination{}, append(slices.Clone(f.pools.lanes), "")
+	for _, p := range f.view.places(f.service, f.port) {
+		places[pool{}.cluster(p.destination)] = p.destination
 	}
-	if errors.Is(err, errTooManyRoutes) {
-		f.reduced = fmt.Sprintf("lanes and routes are ignored, because port %s would have more than %d routes: use fewer routes", f.port.GetName(), maxRefined)
-		out, err = f.refineAll(routes, nil, []rule{f.view.ruleOf(f.service, v1alpha1.Route{})})
-	}
-	return out, err
-}
-
-var errTooManyRoutes = errors.New("too many routes")
-
-func (f *refiner) refineAll(routes []*routev3.Route, lanes []string, rules []rule) (out []*routev3.Route, _ error) {
-	places, lanes := f.view.places(f.service, f.port), append(slices.Clone(lanes), "")
+	size := 0
 	for _, base := range routes {
 		var chosen []weightedPlace
 		for _, t := range targetsOf(base.GetRoute()) {
-			if at := slices.IndexFunc(places, func(p place) bool { return pool{}.cluster(p.destination) == t.GetName() }); at >= 0 {
-				chosen = append(chosen, weightedPlace{places[at].destination, t.GetWeight().GetValue()})
+			if to, ok := places[t.GetName()]; ok {
+				chosen = append(chosen, weightedPlace{to, t.GetWeight().GetValue()})
 			}
 		}
 		if len(chosen) == 0 || refuses(base) {
@@ -122,7 +109,13 @@ func (f *refiner) refineAll(routes []*routev3.Route, lanes []string, rules []rul
 				if err != nil {
 					return nil, err
 				}
-				if out = append(out, refined...); len(out) > maxRefined {
+				for _, route := range refined {
+					size += proto.Size(route.GetMatch()) // with many gaps between its shards, a match is too large to copy often
+				}
+				if size > maxBytes {
+					return nil, errTooManyBytes
+				}
+				if out = append(out, refined...); len(out) > max(maxRefined, len(routes)) {
 					return nil, errTooManyRoutes
 				}
 			}
@@ -164,7 +157,7 @@ func (f *refiner) apply(base *routev3.Route, places []weightedPlace, lane string
 		f.view.limitDuration(action, r.Timeout.Duration)
 	}
 	// A write that is repeated or copied would be applied twice.
-	if to.cell == "" || isRead(base) || base.GetMatch().GetPathMatchPolicy() != nil {
+	if to.cell == "" || takesOnlyReads(base) {
 		f.retry(action, r.Retries)
 		f.mirror(action, to, r.Mirror)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
@@ -27,7 +28,9 @@ type Renderer struct {
 	served map[string]rendering
 	failed map[string]Failure
 	// front is 1 more than the catalog's PublicVersion from which the front of gateways was rendered.
-	front  uint64
+	front uint64
+	// public has the services in the front.
+	public []string
 	access accessState
 }
 
@@ -103,6 +106,10 @@ func (r *Renderer) Update(c *catalog.Catalog, changed []string, log *feed.Log) (
 	}
 	front := c.PublicVersion() + 1
 	if r.view.Class == ClassGateway && front != r.front {
+		r.public = nil
+		for _, p := range c.Public() {
+			r.public = append(r.public, p.Service)
+		}
 		if resources, err := Front(c.Public()); r.check(frontName, resources, err) {
 			u.compare(nil, resources) // the feed leaves out what hasn't changed
 		}
@@ -129,15 +136,15 @@ func (r *Renderer) Failed() []Failure {
 }
 
 // Refused returns the services with units to which every call is refused, with the reason, sorted by name. Either the owner of
-// their shards is unknown, or there would be too many routes. It also returns those whose lanes or routes are left out, without
+// their shards is unknown, or there would be too many routes. It also returns those whose lanes, routes or endpoints are left out, without
 // ErrRefused. It checks all services.
 func (r *Renderer) Refused() []Failure {
 	var out []Failure
 	for name, now := range r.served {
 		if now.refused != "" {
 			out = append(out, Failure{Service: name, Err: fmt.Errorf("%w: %s", ErrRefused, now.refused)})
-		} else if now.reduced != "" {
-			out = append(out, Failure{Service: name, Err: errors.New(now.reduced)})
+		} else if reduced := join("; ", now.reduced, now.sampled()); reduced != "" {
+			out = append(out, Failure{Service: name, Err: errors.New(reduced)})
 		}
 	}
 	slices.SortFunc(out, func(a, b Failure) int { return cmp.Compare(a.Service, b.Service) })
@@ -156,8 +163,8 @@ func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
 func (r *Renderer) check(name string, resources []Resource, err error) bool {
 	for _, res := range resources {
 		// One resource that is too large for the feed must not block the commit for the other services.
-		if n := len(res.Body); n > feed.MaxValue {
-			err = fmt.Errorf("%s %q: %w: %d bytes, at most %d", res.Type, res.Name, feed.ErrTooLarge, n, feed.MaxValue)
+		if len(res.Body) > feed.MaxValue {
+			err = fmt.Errorf("%s %q: %w: it may have %d bytes", res.Type[strings.LastIndexByte(res.Type, '.')+1:], res.Name, feed.ErrTooLarge, feed.MaxValue)
 		}
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -147,7 +148,11 @@ func TestAServiceThatCannotBeRenderedDelaysNoOther(t *testing.T) {
 	r.render()
 	served := contents(r.log)
 	for slice := range 60 {
-		r.export("orders", export{Cluster: "hz-a", Source: fmt.Sprintf("s%d", slice), Endpoints: hosts(10+slice, 1000, "")})
+		endpoints := hosts(10+slice, 500, "")
+		for i := range endpoints {
+			endpoints[i].Weight = uint32(1 + 500*slice + i) // each is a locality, so no sample fits
+		}
+		r.export("orders", export{Cluster: "hz-a", Source: fmt.Sprintf("s%d", slice), Endpoints: endpoints})
 	}
 	r.export("assets", export{Cluster: "hz-a", Endpoints: hosts(2, 1, "")})
 	if _, err := r.renderer.Update(r.catalog, r.news(), r.log); err != nil {
@@ -156,6 +161,9 @@ func TestAServiceThatCannotBeRenderedDelaysNoOther(t *testing.T) {
 	failed := r.renderer.Failed()
 	if len(failed) != 1 || failed[0].Service != "orders" || !errors.Is(failed[0].Err, feed.ErrTooLarge) {
 		t.Fatalf("failed: %v", failed)
+	}
+	if got := fmt.Sprint(r.renderer.Problems()); !strings.HasPrefix(got, "[{orders NotServed data planes keep its previous endpoints") {
+		t.Errorf("got the problems %s", got)
 	}
 	now := contents(r.log)
 	for name, body := range served {

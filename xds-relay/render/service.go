@@ -82,46 +82,6 @@ func poolClusters(s *catalog.Service, to destination, all pools, v View, b *buil
 	}
 }
 
-// troubles says what is wrong with the routes of a service. The fields are empty if nothing is.
-type troubles struct {
-	// refused is the reason why all calls are refused.
-	refused string
-	// reduced says what the routes leave out.
-	reduced string
-}
-
-// routes renders the routes of each port. They depend on ports, policy, shift and pools. With units, they also depend on the ownership map,
-// and on how well the view can reach each cell.
-func routes(s *catalog.Service, cells []cellRendering, all pools, v View) ([]Resource, troubles, error) {
-	resources, found, err := portRoutes(s, cells, all, v)
-	// A service that can't be rendered keeps its old routes, and would miss the next freeze.
-	if s.Shift != nil && slices.ContainsFunc(resources, func(r Resource) bool { return len(r.Body) > maxShiftedBytes }) {
-		plain := *s
-		plain.Shift = nil
-		resources, found, err = portRoutes(&plain, cells, all, v)
-		found.reduced = fmt.Sprintf("TrafficShift %s is ignored, because the routes would be too large: use fewer routes or subsets", s.Shift.Name)
-	}
-	return resources, found, err
-}
-
-func portRoutes(s *catalog.Service, cells []cellRendering, all pools, v View) (_ []Resource, found troubles, _ error) {
-	b := builder{}
-	if all.leftOut > 0 {
-		found.reduced = fmt.Sprintf("the %d lanes after %q get no calls, because a service may have %d", all.leftOut, all.lanes[maxLanes-1], maxLanes)
-	}
-	for i, p := range s.Ports {
-		f := &refiner{view: v, service: s, port: p, pools: all, importances: map[*routev3.Route]int32{}}
-		if v.hasUnits(s) {
-			found.refused = cmp.Or(found.refused, unitRoute(s, i, cells, f, &b))
-		} else {
-			plainRoute(f, &b)
-		}
-		found.reduced = cmp.Or(f.reduced, found.reduced)
-	}
-	resources, err := b.done(s)
-	return resources, found, err
-}
-
 // listeners renders the names by which callers know the service. They depend only on its ports.
 func listeners(s *catalog.Service, v View) ([]Resource, error) {
 	b := builder{}
@@ -190,28 +150,23 @@ func (b *builder) add(r Resource, err error) {
 	}
 }
 
-func plainRoute(f *refiner, b *builder) {
-	name := portName(f.service.Name, f.port)
+// plainRoutes returns the routes of a port without units.
+func plainRoutes(s *catalog.Service, p *modelpb.Port) *routev3.RouteConfiguration {
+	name := portName(s.Name, p)
 	action := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: name}}
-	setTimeout(action, f.service.Policy)
-	f.addRoutes(b, routeConfiguration(name, &routev3.Route{Match: anyPath(), Action: &routev3.Route_Route{Route: action}}))
+	setTimeout(action, s.Policy)
+	return routeConfiguration(name, &routev3.Route{Match: anyPath(), Action: &routev3.Route_Route{Route: action}})
 }
 
-// addRoutes converts the routes of a port, which suit gRPC clients, for the class of the view. It refines them, and adds the result. It
-// changes config.
-func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
-	s, host, class := f.service, config.GetVirtualHosts()[0], f.view.Class
-	// Of all that refines routes, Dubbo and MOSN follow only lanes.
-	onlyLanes := func() []*routev3.Route {
-		routes, err := f.refine(inNearestCell(host.GetRoutes()), []rule{{}})
-		b.fail(err)
-		return routes
-	}
-	if class.isEnvoy() && class != ClassGateway && mayBeRPC(f.port) {
-		generic := routeConfiguration(config.GetName(), onlyLanes()...)
-		generic.Metadata = config.GetMetadata()
-		b.add(genericRoutes(generic, needsOf(generic)...))
-	}
+// onlyLanes refines routes for Dubbo and MOSN, which follow nothing but lanes.
+func (f *refiner) onlyLanes(host *routev3.VirtualHost) (err error) {
+	host.Routes, err = f.refine(inNearestCell(host.GetRoutes()), []rule{{}})
+	return err
+}
+
+// httpRoutes converts the routes of a port, which suit gRPC clients, for the class of the view, and refines them. It changes config.
+func (f *refiner) httpRoutes(config *routev3.RouteConfiguration) (Resource, error) {
+	s, host, class, b := f.service, config.GetVirtualHosts()[0], f.view.Class, builder{}
 	switch class {
 	case ClassEnvoy, ClassNetworkGateway:
 		b.fail(envoyRoutes(host, s, f.port))
@@ -219,7 +174,8 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 		b.fail(gatewayRoutes(config, s, f.port))
 	}
 	if class == ClassMOSN {
-		host.Routes = mosnRoutes(onlyLanes(), s, f.port)
+		b.fail(f.onlyLanes(host))
+		b.fail(mosnRoutes(host, s, f.port))
 	} else {
 		var err error
 		f.retries = host.GetRetryPolicy()
@@ -237,7 +193,15 @@ func (f *refiner) addRoutes(b *builder, config *routev3.RouteConfiguration) {
 	if class == ClassGateway && s.Units != nil {
 		b.fail(followGuards(config))
 	}
-	b.add(encode(TypeRoute, config.GetName(), config, needs...))
+	if marked := slices.ContainsFunc(host.GetRoutes(), forAllReads); marked && class == ClassGRPC {
+		host.Routes = grpcReads(host.GetRoutes(), s.Units.Reads)
+	} else if marked {
+		b.fail(envoyReads(host, s.Units.Reads, f.port))
+	}
+	if b.err != nil {
+		return Resource{}, b.err
+	}
+	return encodeRoutes(TypeRoute, config.GetName(), config, needs...)
 }
 
 // needsOf returns the clusters to which routes send calls, and their endpoints.

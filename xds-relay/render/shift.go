@@ -8,18 +8,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/feed"
 )
 
 // A running TrafficShift has a table of weights, which this file applies, and drops (drops.go). Its clusters exist for as long as it runs,
 // so a step changes only routes.
 
-const (
-	// maxShiftedBytes limits the routes of a port with a shift. The rest of a record is left for the first line of a bare form.
-	maxShiftedBytes = feed.MaxValue - 1024
-	// unlistedCell is the weight of an active cell whose center is not in the shift's row: 1 %.
-	unlistedCell = 100
-)
+// unlistedCell is the weight of an active cell whose center is not in the shift's row: 1 %.
+const unlistedCell = 100
 
 // follows reports whether a shift steers a service, and the data planes of the view can follow it.
 func (v View) follows(s *catalog.Service) bool { return s.Shift != nil && v.Class != ClassMOSN }

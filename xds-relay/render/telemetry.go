@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -49,10 +50,8 @@ func labelRoutes(host *routev3.VirtualHost, s *catalog.Service, p *modelpb.Port)
 		if !refuses(r) {
 			continue
 		}
-		for _, cell := range s.Units.Cells {
-			if targetsOf(r.GetRoute())[0].GetName() == cellName(s.Name, p, cell.Name) {
-				r.Metadata = cellLabels(s, cell.Name)
-			}
+		if _, cell, ok := strings.Cut(targetsOf(r.GetRoute())[0].GetName(), "/"); ok {
+			r.Metadata = cellLabels(s, cell)
 		}
 	}
 }

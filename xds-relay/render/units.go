@@ -1,16 +1,12 @@
 package render
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
-	"google.golang.org/protobuf/types/known/structpb"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
@@ -26,9 +22,8 @@ const (
 	HeaderCell = "x-pentad-cell"
 )
 
-// maxRoutes limits the routes of a port, because data planes check them one after another for each call. If a port needs more, all
-// its calls are refused, and Renderer.Refused reports it.
-const maxRoutes = 512
+// fewSpans is the most ranges of shards that get a route each. Above it, the ranges with the same destination share routes.
+const fewSpans = 64
 
 // span is a range of shards for which calls of one kind have the same destination.
 type span struct {
@@ -56,78 +51,110 @@ func (w way) equal(o way) bool {
 	return w.cluster == o.cluster && w.abort == o.abort && slices.Equal(w.weighted, o.weighted)
 }
 
-// unitRoute renders the routes of port i of a service with units, in this order:
+// unitRoutes returns the routes of a port with units, in this order:
 //
 //  1. for each candidate cell: calls that name it;
-//  2. reads, by method and range of shards, whether it is frozen or not;
-//  3. writes by range of shards, which are aborted if the range is frozen;
+//  2. reads, for the shards whose writes are treated differently;
+//  3. all other calls by shard, which are aborted if the shard is frozen;
 //  4. everything else is refused, including calls without a shard.
-//
-// The returned reason says why all calls to the port are refused. Otherwise it is empty.
-func unitRoute(s *catalog.Service, i int, cells []cellRendering, f *refiner, b *builder) string {
-	name := portName(s.Name, s.Ports[i])
-	t := unitTable{service: s, port: i, cells: cells, view: f.view}
-	routes, reason := t.routes()
-	if reason == "" {
-		routes = append(routes, t.keyless()...)
+func unitRoutes(job routeJob, without omission) (_ *routev3.RouteConfiguration, err error) {
+	t := unitTable{routeJob: job, without: without, byUnit: map[string][]cellRendering{}}
+	for _, c := range job.cells {
+		if t.byUnit[c.cell.Unit] = append(t.byUnit[c.cell.Unit], c); c.cell.Type == v1alpha1.UnitCity {
+			t.cities = append(t.cities, c)
+		}
 	}
-	last, err := t.refuse(name)
-	if err != nil {
-		b.err = err
-		return ""
+	if t.abort, err = refusal(); err != nil {
+		return nil, err
 	}
-	config := routeConfiguration(name, append(routes, last)...)
-	if since := s.Units.Since(); since > 0 && reason == "" {
+	u, name := job.service.Units, portName(job.service.Name, job.service.Ports[job.port])
+	if u.Refused != "" {
+		return routeConfiguration(name, t.refuse(name)), nil
+	}
+	routes, err := t.routes()
+	config := routeConfiguration(name, append(routes, t.refuse(name))...)
+	if since := u.Since(); since > 0 {
 		config.Metadata = sinceMetadata(since)
 	}
-	f.addRoutes(b, config)
-	return reason
+	return config, err
 }
 
 // unitTable creates the routes of one port.
 type unitTable struct {
-	service *catalog.Service
-	port    int
-	cells   []cellRendering
-	view    View
+	routeJob
+	without omission
+	byUnit  map[string][]cellRendering
+	cities  []cellRendering
 	abort   *anypb.Any
 }
 
-// routes returns all routes except the last one, or the reason why there are none.
-func (t *unitTable) routes() ([]*routev3.Route, string) {
-	u, broken := t.service.Units, t.view.broken
-	if u.Refused != "" {
-		return nil, u.Refused
-	}
-	var err error
-	if t.abort, err = refusal(); err != nil {
-		return nil, err.Error()
-	}
-	var out []*routev3.Route
+// routes returns all routes except the last one.
+func (t *unitTable) routes() (out []*routev3.Route, _ error) {
 	for _, c := range t.cells {
-		if active := t.activeSomewhere(c.cell.Name); active || !broken.has(breakUnnamed) {
+		if !t.view.broken.has(breakUnnamed) || t.activeSomewhere(c.cell.Name) {
 			out = append(out, t.route(anyPath(), t.named(c.cell), way{cluster: t.clusterOf(c.cell)}))
 		}
 	}
-	reads, writes := t.spans(t.read), t.spans(t.write)
-	paths, err := httpReads(u.Reads, t.view.Class)
-	if err != nil {
-		return nil, err.Error()
-	}
-	paths = append(paths, readPaths(u.Reads)...)
-	if n := len(out) + len(paths)*len(reads) + len(writes) + 1; n > maxRoutes && !broken.has(breakCap) {
-		return nil, fmt.Sprintf("%d routes, at most %d: %d ranges of shards for writes, and %d for each of %d read methods",
-			n, maxRoutes, len(writes), len(reads), len(paths))
-	}
+	paths, err := readMatches(t.service.Units.Reads, t.view.Class)
+	repeats := t.repeatsReads()
+	reads := t.spans(func(r catalog.Range) way {
+		if read := t.read(r); repeats || !read.equal(t.write(r)) {
+			return read
+		}
+		return way{} // the route for writes takes them
+	})
 	for _, path := range paths {
-		for _, r := range reads {
-			out = append(out, t.route(proto.CloneOf(path), t.shards(r), r.way))
+		out = append(out, t.byShard(path, reads)...)
+	}
+	return slices.Concat(out, t.byShard(anyPath(), t.spans(t.write)), t.keyless()), err
+}
+
+// repeatsReads reports whether the policy has retries or mirrors, which never apply to writes.
+func (t *unitTable) repeatsReads() bool {
+	policy := t.service.Policy
+	return policy != nil && !t.dubbo && t.view.Class != ClassMOSN &&
+		(hasRetries(policy) || slices.ContainsFunc(policy.Routes, func(r v1alpha1.Route) bool { return r.Mirror != nil }))
+}
+
+// byShard returns the routes that lead the calls of a match to the destinations of some spans.
+func (t *unitTable) byShard(match *routev3.RouteMatch, spans []span) (out []*routev3.Route) {
+	for _, group := range byDestination(spans) {
+		// Envoy rejects a long expression in a route for HTTP. So it gets one range, without the gaps between the spans.
+		if len(group) == 1 || t.view.Class.isEnvoy() && !t.dubbo {
+			r := t.route(proto.CloneOf(match), t.shards(span{from: group[0].from, to: group[len(group)-1].to}), group[0].way)
+			for i, next := range group[1:] {
+				gap := within(HeaderShard, group[i].to+1, next.from)
+				gap.InvertMatch, r.Match.Headers = true, append(r.Match.Headers, gap)
+			}
+			out = append(out, r)
+			continue
+		}
+		var runs []string
+		for _, s := range group {
+			runs = append(runs, digitRuns(int64(s.from), int64(s.to)+1)...)
+		}
+		for _, shards := range whole(alternatives(runs), "") {
+			out = append(out, t.route(proto.CloneOf(match), t.view.headerMatcher(v1alpha1.ValueMatch{Name: HeaderShard, Regex: shards}), group[0].way))
 		}
 	}
-	for _, w := range writes {
-		out = append(out, t.route(anyPath(), t.shards(w), w.way))
+	return out
+}
+
+// byDestination groups the spans that share routes.
+func byDestination(spans []span) (groups [][]span) {
+	if len(spans) <= fewSpans {
+		return slices.Collect(slices.Chunk(spans, 1))
 	}
-	return out, ""
+	byCluster := map[string][]int{}
+	for _, s := range spans {
+		known := byCluster[s.cluster]
+		if i := slices.IndexFunc(known, func(g int) bool { return groups[g][0].equal(s.way) }); i >= 0 {
+			groups[known[i]] = append(groups[known[i]], s)
+		} else {
+			byCluster[s.cluster], groups = append(known, len(groups)), append(groups, []span{s})
+		}
+	}
+	return groups
 }
 
 func (t *unitTable) activeSomewhere(cell string) bool {
@@ -165,7 +192,7 @@ func (t *unitTable) write(r catalog.Range) way {
 	if to == nil || r.Frozen && t.view.broken.has(breakFreeze) {
 		return way{}
 	}
-	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen, weighted: t.weigh(t.active(r), to)}
+	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen && !t.without.has(omitFreeze), weighted: t.weigh(t.active(r), to)}
 }
 
 // read returns the destination for reads from a range. It is a City cell, if there is one that can be reached as well as the active
@@ -173,7 +200,7 @@ func (t *unitTable) write(r catalog.Range) way {
 func (t *unitTable) read(r catalog.Range) way {
 	to := t.view.nearest(t.active(r), t.port)
 	weighted := t.weigh(t.active(r), to)
-	city := t.view.nearest(t.those(func(c *catalog.Cell) bool { return c.Type == v1alpha1.UnitCity }), t.port)
+	city := t.view.nearest(t.cities, t.port)
 	if city != nil && !t.view.broken.has(breakCity) && (to == nil || city.reaches[t.port] <= to.reaches[t.port]) {
 		to, weighted = city, nil
 	}
@@ -185,19 +212,9 @@ func (t *unitTable) read(r catalog.Range) way {
 
 // active returns the cells that take a range's writes.
 func (t *unitTable) active(r catalog.Range) []cellRendering {
-	return t.those(func(c *catalog.Cell) bool {
-		return slices.Contains(r.Cells, c.Name) || c.Unit == r.Unit && t.view.broken.has(breakActive)
+	return slices.DeleteFunc(slices.Clone(t.byUnit[r.Unit]), func(c cellRendering) bool {
+		return !slices.Contains(r.Cells, c.cell.Name) && !t.view.broken.has(breakActive)
 	})
-}
-
-func (t *unitTable) those(which func(*catalog.Cell) bool) []cellRendering {
-	var out []cellRendering
-	for _, c := range t.cells {
-		if which(c.cell) {
-			out = append(out, c)
-		}
-	}
-	return out
 }
 
 // named matches calls that name a cell.
@@ -247,109 +264,10 @@ func (t *unitTable) route(match *routev3.RouteMatch, header *routev3.HeaderMatch
 }
 
 // refuse returns the last route. Its cluster has no endpoints, so the calls also fail in a data plane without the fault filter.
-func (t *unitTable) refuse(name string) (*routev3.Route, error) {
-	var err error
-	if t.abort, err = refusal(); err != nil {
-		return nil, err
-	}
+func (t *unitTable) refuse(name string) *routev3.Route {
 	to := way{cluster: name, abort: true}
 	if t.view.broken.has(breakLast) && len(t.cells) > 0 {
 		to = way{cluster: t.clusterOf(t.cells[0].cell)}
 	}
-	return t.route(anyPath(), nil, to), nil
-}
-
-// sinceKey and sinceField locate the highest since of a RouteConfiguration in its metadata.
-const sinceKey, sinceField = "pentad.dev", "since"
-
-func sinceMetadata(since uint64) *corev3.Metadata {
-	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{sinceKey: {Fields: map[string]*structpb.Value{
-		// A number would be a double, which can't hold 64 bits.
-		sinceField: structpb.NewStringValue(strconv.FormatUint(since, 10)),
-	}}}}
-}
-
-// Since returns the highest since of the ownership map in a resource's Body: the part of its version that has an order (rule 7). It
-// returns 0 for resources without one: other types, services without units, and services to which all calls are refused.
-func Since(typeURL string, body []byte) uint64 {
-	// A body may have thousands of routes, and Since is called for each one that changes. So it decodes only the metadata.
-	const metadataOfRoutes = 17
-	var encoded []byte
-	switch typeURL {
-	case TypeRoute:
-		encoded = lastField(lastField(body, valueOfAny), metadataOfRoutes)
-	case TypeGenericRoute:
-		encoded = genericMetadata(lastField(body, valueOfAny))
-	default:
-		return 0
-	}
-	metadata := &corev3.Metadata{}
-	if proto.Unmarshal(encoded, metadata) != nil {
-		return 0
-	}
-	text := metadata.GetFilterMetadata()[sinceKey].GetFields()[sinceField].GetStringValue()
-	since, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return 0
-	}
-	return since
-}
-
-// Clusters returns the names of the clusters in a resource's Body. Only routes name clusters.
-func Clusters(typeURL string, body []byte) []string {
-	var names []string
-	switch typeURL {
-	case TypeRoute:
-		names = httpClusters(lastField(body, valueOfAny))
-	case TypeGenericRoute:
-		names = genericClusters(lastField(body, valueOfAny))
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// httpClusters returns the clusters that an encoded RouteConfiguration names.
-func httpClusters(encoded []byte) []string {
-	config := &routev3.RouteConfiguration{}
-	if proto.Unmarshal(encoded, config) != nil {
-		return nil
-	}
-	return clustersIn(config)
-}
-
-// clustersIn returns the clusters to which routes send calls. Copies of calls don't count, because nothing waits for them.
-func clustersIn(config *routev3.RouteConfiguration) (names []string) {
-	for _, host := range config.GetVirtualHosts() {
-		for _, r := range host.GetRoutes() {
-			if name := r.GetRoute().GetCluster(); name != "" {
-				names = append(names, name)
-			}
-			for _, c := range r.GetRoute().GetWeightedClusters().GetClusters() {
-				names = append(names, c.GetName())
-			}
-		}
-	}
-	return names
-}
-
-// valueOfAny is the number of the field value in google.protobuf.Any.
-const valueOfAny = 2
-
-// lastField returns the content of the last field with this number, if the field has a length. Otherwise it returns nil.
-func lastField(message []byte, number protowire.Number) (content []byte) {
-	for len(message) > 0 {
-		field, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			return nil
-		}
-		message = message[n:]
-		if n = protowire.ConsumeFieldValue(field, kind, message); n < 0 {
-			return nil
-		}
-		if field == number && kind == protowire.BytesType {
-			content, _ = protowire.ConsumeBytes(message)
-		}
-		message = message[n:]
-	}
-	return content
+	return t.route(anyPath(), nil, to)
 }

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -126,6 +127,10 @@ func matches(m *routev3.RouteMatch, c unitCall) (bool, string) {
 		}
 	case *routev3.RouteMatch_Path:
 		if c.path != p.Path {
+			return false, ""
+		}
+	case *routev3.RouteMatch_SafeRegex:
+		if ok, _ := regexp.MatchString(p.SafeRegex.GetRegex(), c.path); !ok {
 			return false, ""
 		}
 	default:

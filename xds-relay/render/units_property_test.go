@@ -23,7 +23,7 @@ func drawUnits(t *rapid.T) *catalog.Service {
 	u := &catalog.Units{Unitization: "users", Type: v1alpha1.UnitSharded,
 		Shards: rapid.SampledFrom([]int{1, 2, 7, 11}).Draw(t, "shards"),
 		Epoch:  9, Reads: rapid.SampledFrom([][]string{nil, {"/shop.Orders/Get"}, {"/shop.Find/*", "/shop.Orders/Get"},
-			{"/shop.Orders/Get", "*", "/shop.Orders/Put*"}}).Draw(t, "reads")}
+			{"/shop.Orders/Get", "*", "/shop.Orders/Put*"}, {"/shop.Orders/Get", "/shop.Find/*", "/shop.Orders/Pu", "/shop.Order/*", "GET /"}}).Draw(t, "reads")}
 	if u.Shards == 1 {
 		u.Type = v1alpha1.UnitGlobal
 	}

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -160,52 +159,6 @@ func TestAnEndpointChangesItsOwnCellAlone(t *testing.T) {
 	r.export("orders", export{Cluster: "hz-b", Endpoints: hosts(2, 2, "")})
 	if got := r.written(); !slices.Equal(got, []string{TypeEndpoint + " orders:grpc/rz01.hz-b"}) {
 		t.Errorf("changed %q", got)
-	}
-}
-
-// scattered returns a map of n ranges that alternate between the units.
-func scattered(n int) v1alpha1.UnitizationStatus {
-	status := v1alpha1.UnitizationStatus{Epoch: "7"}
-	for i := range n {
-		r := ranged([]string{"0-0 rz01 hz-a", "0-0 rz03 sh-a"}[i%2], 7)
-		r.From, r.To = int32(i), int32(i)
-		status.Ranges = append(status.Ranges, r)
-	}
-	return status
-}
-
-func TestTooManyRoutesAreRefusedAndReported(t *testing.T) {
-	spec := users("orders", "carts")
-	spec.Services[1].Reads = nil
-	for _, broken := range []breakage{0, breakCap} {
-		if broken != 0 && !planted.Enabled {
-			continue
-		}
-		v := hangzhou
-		v.broken = broken
-		r := newUnits(t, v)
-		spec.Shards = 300
-		r.export("carts", export{Cluster: "hz-a", Endpoints: hosts(9, 1, "")})
-		r.unitization("users", spec)
-		r.own("users", scattered(300))
-		r.render()
-		refused := r.renderer.Refused()
-		record, _ := r.log.Get(TypeRoute, "orders:grpc")
-		routes := len(routesOf([]Resource{{Type: TypeRoute, Body: record.Value}}).GetVirtualHosts()[0].GetRoutes())
-		if found := routes > maxRoutes; found != (broken != 0) {
-			t.Errorf("broken %d: %d routes", broken, routes)
-		}
-		if broken != 0 {
-			continue
-		}
-		// carts has no read methods, so its 300 ranges are within the limit.
-		if len(refused) != 1 || refused[0].Service != "orders" || !errors.Is(refused[0].Err, ErrRefused) ||
-			!strings.Contains(refused[0].Err.Error(), "607 routes, at most 512") {
-			t.Errorf("refused: %v", refused)
-		}
-		if routes != 1 || Since(TypeRoute, record.Value) != 0 {
-			t.Errorf("%d routes, since %d", routes, Since(TypeRoute, record.Value))
-		}
 	}
 }
 

@@ -36,10 +36,7 @@ func whereTo(u *catalog.Units, c unitCall, v View) outcome {
 			owner = r
 		}
 	}
-	read := slices.ContainsFunc(u.Reads, func(m string) bool {
-		service, all := strings.CutSuffix(m, "/*")
-		return m == c.path || all && strings.HasPrefix(c.path, service+"/")
-	})
+	read := isDeclaredRead(u, c)
 	best, rank := "", 1<<30
 	for _, cell := range u.Cells {
 		distance := 20
@@ -64,6 +61,13 @@ func whereTo(u *catalog.Units, c unitCall, v View) outcome {
 		return outcome{frozen: true}
 	}
 	return outcome{cell: best}
+}
+
+func isDeclaredRead(u *catalog.Units, c unitCall) bool {
+	return slices.ContainsFunc(u.Reads, func(m string) bool {
+		service, all := strings.CutSuffix(m, "/*")
+		return m == c.path || all && strings.HasPrefix(c.path, service+"/")
+	})
 }
 
 func wantReach(cell *catalog.Cell) int {

@@ -109,6 +109,9 @@ type Resource struct {
 	Body []byte
 	// Needs lists the resources that this one names. They are sent first on wildcard streams.
 	Needs []Name
+
+	// reduced says what an assignment leaves out.
+	reduced string
 }
 
 func encode(typeURL, name string, m proto.Message, needs ...Name) (Resource, error) {

@@ -65,6 +65,9 @@ func TestLargeSetsAreSplit(t *testing.T) {
 	if !strings.Contains(r.output.String(), "too large") || gather(t, r.metrics)["pentad_xds_oversized_total CDS"] != 1 {
 		t.Fatal("no client received an update")
 	}
+	if got := r.server.Refusals(); len(got) != 1 || got[0].Type != "CDS" {
+		t.Errorf("got the refusals %v, want one for the clusters", got)
+	}
 	// A wildcard client is Envoy, which has no such limit.
 	w := openStream(t, r.dial2())
 	w.ask("e", ClusterType, "", "")

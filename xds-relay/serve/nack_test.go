@@ -2,6 +2,8 @@ package serve
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +71,30 @@ func TestRefusedNamesAreForgottenWithTheirRequest(t *testing.T) {
 		r.request("third", nonce, 3)
 		if denied := r.session.types[EndpointType].denied; len(denied) > 0 {
 			t.Errorf("the client dropped the name %s: %v is left", when, denied)
+		}
+	}
+}
+
+func TestARefusalHoldsWhileTheClientLacksTheResource(t *testing.T) {
+	suite.SingleThreaded(t)
+	r, nonce := newRefuser(t), ""
+	for _, step := range []struct{ names, refusal, want string }{
+		{"bad good", "", "[]"},
+		{"bad good other", "resource bad is invalid", "[{n EDS [bad] resource bad is invalid}]"},
+		{"bad good other", "", "[{n EDS [bad] resource bad is invalid}]"}, // the ACK is for another resource
+		{"good other", "", "[]"},
+	} {
+		q := &discovery.DiscoveryRequest{TypeUrl: EndpointType, ResourceNames: strings.Fields(step.names), ResponseNonce: nonce}
+		if step.refusal != "" {
+			q.ErrorDetail = &rpcstatus.Status{Message: step.refusal}
+		}
+		_, requestErr := r.session.request(q, time.Now())
+		responses, _, err := r.session.respond(time.Now())
+		if got := fmt.Sprint(r.session.refusals("n")); got != step.want || requestErr != nil || err != nil {
+			t.Fatalf("%+v: got %s, %v, %v", step, got, requestErr, err)
+		}
+		for _, response := range responses {
+			nonce = response.nonce
 		}
 	}
 }

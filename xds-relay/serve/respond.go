@@ -173,7 +173,7 @@ func inOrder(names map[string]bool) []string {
 func (s *core) whole(sub *subscription, now time.Time) *response {
 	sh := s.table.shelf(sub.kind.url)
 	if !sub.wildcard && sub.set == nil {
-		sub.full, sub.changed, sub.answer = false, nil, false
+		sub.full, sub.changed, sub.answer, sub.tooLarge = false, nil, false, false
 		return nil
 	}
 	list := s.withoutWithheld(sub.kind.url, s.all(sub, sh))
@@ -182,7 +182,7 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 	}
 	list, unchanged := s.keep(sub, sh, list, now)
 	if unchanged {
-		sub.full, sub.changed = false, nil
+		sub.full, sub.changed, sub.tooLarge = false, nil, false
 		return nil
 	}
 	size := 0
@@ -191,7 +191,7 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 	}
 	first, changed := !sub.shown, sub.changed
 	sub.full, sub.changed, sub.answer = false, nil, false
-	if size > s.cfg.MaxBytes && !sub.wildcard {
+	if sub.tooLarge = size > s.cfg.MaxBytes && !sub.wildcard; sub.tooLarge {
 		// It can't be split, and a client that refuses it would request it again for ever.
 		s.oversized = append(s.oversized, &oversized{kind: sub.kind, size: size})
 		return nil

@@ -155,8 +155,11 @@ type subscription struct {
 	ackedAt time.Time
 	nack    *Nack
 	// denied contains the names in refused responses that the client still requests and has not accepted since then.
-	denied map[string]struct{}
-	nacks  uint64
+	// The value is true if the client has blamed the resource: its reason has the name, or the response had no other.
+	denied map[string]bool
+	// tooLarge says that the last set was not sent because of its size.
+	tooLarge bool
+	nacks    uint64
 }
 
 // flight is a response that has been neither acknowledged nor refused, with its resources, sorted by name.
@@ -235,7 +238,7 @@ func (s *core) answered(sub *subscription, a answer, names int, now time.Time) *
 	sub.flight = slices.Delete(sub.flight, 0, i+1)
 	sub.nonce = f.nonce
 	if e := a.refusal; e != nil {
-		s.deny(sub, f.resources)
+		s.deny(sub, f.resources, e.GetMessage()[:min(len(e.GetMessage()), maxMessage)])
 		sub.refused = true
 		sub.nacks++
 		code := codes.Code(e.GetCode())
@@ -270,16 +273,16 @@ func (s *core) answered(sub *subscription, a answer, names int, now time.Time) *
 
 // deny records the resources of a refused response. It leaves out those that the client no longer requests: its budget doesn't contain
 // their names any more.
-func (s *core) deny(sub *subscription, refused []*resource) {
+func (s *core) deny(sub *subscription, refused []*resource, reason string) {
 	s.table.mu.RLock()
 	defer s.table.mu.RUnlock()
 	sh := s.table.shelf(sub.kind.url)
 	if sub.denied == nil {
-		sub.denied = make(map[string]struct{})
+		sub.denied = make(map[string]bool)
 	}
 	for _, res := range refused {
 		if sub.set.has(res.name) || sub.wildcard && sh.has(res.name) {
-			sub.denied[res.name] = struct{}{}
+			sub.denied[res.name] = len(refused) == 1 || strings.Contains(reason, res.name)
 		}
 	}
 }

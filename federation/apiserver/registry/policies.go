@@ -21,6 +21,15 @@ func (r references) policyRefusals(object, old v1alpha1.Object) field.ErrorList 
 	return r.planes.Check(&policy.Spec)
 }
 
+// sizeRefusals returns the reasons why relays couldn't serve a valid object whose spec is new or changed, together with the other objects.
+func (r references) sizeRefusals(object, old v1alpha1.Object, declared v1alpha1.Lookup) field.ErrorList {
+	kind := v1alpha1.KindOf(object)
+	if r.planes.CheckSize == nil || kind != v1alpha1.KindServicePolicy && kind != v1alpha1.KindUnitization || old != nil && v1alpha1.SpecEqual(object, old) {
+		return nil
+	}
+	return r.planes.CheckSize(object, old, declared)
+}
+
 // policyWarnings returns what a change adds to the conditions Supported and TimeoutsFit of a policy.
 func (r references) policyWarnings(object, old v1alpha1.Object) []string {
 	policy, ok := object.(*v1alpha1.ServicePolicy)

@@ -181,7 +181,11 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	view := r.intent.Backend.State().View()
 	errs := v1alpha1.ValidateReferences(object, old, view.Lookup())
 	errs = append(errs, drainRefusals(object, old, view.Lookup())...)
-	errs = append(errs, r.policyRefusals(object, old)...)
+	unfit := r.policyRefusals(object, old)
+	if len(unfit)+len(invalid) == 0 {
+		unfit = r.sizeRefusals(object, old, view.Lookup())
+	}
+	errs = append(errs, unfit...)
 	if !r.planted.AnyPermit.Active() {
 		errs = append(errs, r.permits.refusals(object, old)...)
 	}

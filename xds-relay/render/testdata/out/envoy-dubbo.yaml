@@ -150,7 +150,7 @@ resources:
                 - name: x-pentad-shard
                   string_match:
                     safe_regex:
-                      regex: ^(?:[0-9]|[1-9]\d)$
+                      regex: ^(?:[0-9]|1\d|2[0-4])$
             input:
               name: request
               typed_config:
@@ -176,7 +176,7 @@ resources:
                 - name: x-pentad-shard
                   string_match:
                     safe_regex:
-                      regex: ^(?:[0-9]|[1-9]\d)$
+                      regex: ^(?:[0-9]|1\d|2[0-4])$
             input:
               name: request
               typed_config:
@@ -287,7 +287,7 @@ resources:
           present_match: false
         - name: x-pentad-shard
           range_match:
-            end: "100"
+            end: "25"
         path_match_policy:
           name: envoy.path.match.uri_template.uri_template_matcher
           typed_config:
@@ -301,7 +301,7 @@ resources:
         headers:
         - name: x-pentad-shard
           range_match:
-            end: "100"
+            end: "25"
         prefix: /shop.Catalog/
       route:
         cluster: orders:rpc/rz01.hz-a
@@ -310,7 +310,7 @@ resources:
         headers:
         - name: x-pentad-shard
           range_match:
-            end: "100"
+            end: "25"
         - name: :method
           string_match:
             safe_regex:
@@ -324,7 +324,7 @@ resources:
         headers:
         - name: x-pentad-shard
           range_match:
-            end: "100"
+            end: "25"
         path: /shop.Orders/get
       route:
         cluster: orders:rpc/rz01.hz-a
@@ -333,7 +333,7 @@ resources:
         headers:
         - name: x-pentad-shard
           range_match:
-            end: "100"
+            end: "25"
         - name: :method
           string_match:
             safe_regex:

@@ -504,7 +504,7 @@ resources:
           present_match: false
         - name: x-pentad-shard
           range_match:
-            end: "50"
+            end: "25"
         path_match_policy:
           name: envoy.path.match.uri_template.uri_template_matcher
           typed_config:
@@ -515,29 +515,9 @@ resources:
         timeout: 0s
     - match:
         headers:
-        - name: :method
-          string_match:
-            safe_regex:
-              regex: GET|HEAD
-        - name: upgrade
-          present_match: false
         - name: x-pentad-shard
           range_match:
-            end: "100"
-            start: "50"
-        path_match_policy:
-          name: envoy.path.match.uri_template.uri_template_matcher
-          typed_config:
-            '@type': type.googleapis.com/envoy.extensions.path.match.uri_template.v3.UriTemplateMatchConfig
-            path_template: /orders/*
-      route:
-        cluster: orders:grpc/rz03.sh-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "50"
+            end: "25"
         - name: :method
           string_match:
             safe_regex:
@@ -550,21 +530,7 @@ resources:
         headers:
         - name: x-pentad-shard
           range_match:
-            end: "100"
-            start: "50"
-        - name: :method
-          string_match:
-            safe_regex:
-              regex: GET|HEAD
-        prefix: /shop.Catalog/
-      route:
-        cluster: orders:grpc/rz03.sh-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "50"
+            end: "25"
         - name: :method
           string_match:
             safe_regex:
@@ -572,20 +538,6 @@ resources:
         path: /shop.Orders/Get
       route:
         cluster: orders:grpc/rz01.hz-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "100"
-            start: "50"
-        - name: :method
-          string_match:
-            safe_regex:
-              regex: GET|HEAD
-        path: /shop.Orders/Get
-      route:
-        cluster: orders:grpc/rz03.sh-a
         timeout: 0s
     - match:
         grpc: {}

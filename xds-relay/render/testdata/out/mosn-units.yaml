@@ -68,7 +68,7 @@ resources:
           name: :method
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         safe_regex:
           regex: ^/orders/[^/]+$
       route:
@@ -82,7 +82,7 @@ resources:
           name: :method
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         safe_regex:
           regex: ^/orders/[^/]+$
       route:
@@ -94,7 +94,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - exact_match: GET
           name: :method
         prefix: /shop.Catalog/
@@ -107,7 +107,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - exact_match: HEAD
           name: :method
         prefix: /shop.Catalog/
@@ -120,7 +120,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: content-type
           safe_regex_match:
             regex: ^application/grpc
@@ -134,7 +134,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: service
           safe_regex_match:
             regex: ^shop\.Catalog(?::|$)
@@ -151,7 +151,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: service
           safe_regex_match:
             regex: ^shop\.Catalog(?::|$)
@@ -168,7 +168,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - exact_match: GET
           name: :method
         path: /shop.Orders/get
@@ -181,7 +181,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - exact_match: HEAD
           name: :method
         path: /shop.Orders/get
@@ -194,7 +194,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: content-type
           safe_regex_match:
             regex: ^application/grpc
@@ -208,7 +208,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: service
           safe_regex_match:
             regex: ^shop\.Orders(?::|$)
@@ -224,7 +224,7 @@ resources:
         headers:
         - name: x-pentad-shard
           safe_regex_match:
-            regex: ^(?:[0-9]|[1-9]\d)$
+            regex: ^(?:[0-9]|1\d|2[0-4])$
         - name: service
           safe_regex_match:
             regex: ^shop\.Orders(?::|$)

@@ -165,11 +165,6 @@ resources:
         cluster: orders:grpc/gz.sh-b
         timeout: 0s
     - match:
-        prefix: /shop.Catalog/
-      route:
-        cluster: orders:grpc/gz.hz-b
-        timeout: 0s
-    - match:
         prefix: ""
       route:
         cluster: orders:grpc/gz.hz-b

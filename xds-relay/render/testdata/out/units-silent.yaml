@@ -209,56 +209,6 @@ resources:
         - exact_match: "50"
           invert_match: true
           name: x-pentad-shard
-        prefix: /shop.Catalog/
-      route:
-        cluster: orders:grpc/rz01.hz-b
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "100"
-            start: "50"
-        - exact_match: "100"
-          invert_match: true
-          name: x-pentad-shard
-        prefix: /shop.Catalog/
-      route:
-        cluster: orders:grpc/rz03.sh-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "50"
-        - exact_match: "50"
-          invert_match: true
-          name: x-pentad-shard
-        path: /shop.Orders/Get
-      route:
-        cluster: orders:grpc/rz01.hz-b
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "100"
-            start: "50"
-        - exact_match: "100"
-          invert_match: true
-          name: x-pentad-shard
-        path: /shop.Orders/Get
-      route:
-        cluster: orders:grpc/rz03.sh-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "50"
-        - exact_match: "50"
-          invert_match: true
-          name: x-pentad-shard
         prefix: ""
       route:
         cluster: orders:grpc/rz01.hz-b

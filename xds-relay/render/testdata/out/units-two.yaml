@@ -296,31 +296,6 @@ resources:
         - exact_match: "5"
           invert_match: true
           name: x-pentad-shard
-        path: /shop.Shops/Find
-      route:
-        cluster: shops:grpc/mz01.hz-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "10"
-            start: "5"
-        - exact_match: "10"
-          invert_match: true
-          name: x-pentad-shard
-        path: /shop.Shops/Find
-      route:
-        cluster: shops:grpc/mz02.sz-a
-        timeout: 0s
-    - match:
-        headers:
-        - name: x-pentad-shard
-          range_match:
-            end: "5"
-        - exact_match: "5"
-          invert_match: true
-          name: x-pentad-shard
         prefix: ""
       route:
         cluster: shops:grpc/mz01.hz-a
