@@ -168,7 +168,7 @@ func TestMOSNFollowsACutover(t *testing.T) {
 }
 
 func TestMOSNRoutesHTTPRequestsByShard(t *testing.T) {
-	address := goldenMOSN(t, "mosn-units.yaml", "rpc")
+	addresses := []string{goldenMOSN(t, "mosn-units.yaml", "rpc"), goldenMOSN(t, "mosn-scattered.yaml", "rpc")}
 	shard := func(value string) map[string]string { return map[string]string{"x-pentad-shard": value} }
 	for _, call := range []request{
 		{path: "/create", headers: shard("25"), status: 200},
@@ -180,7 +180,9 @@ func TestMOSNRoutesHTTPRequestsByShard(t *testing.T) {
 		{path: "/create", status: 400},
 		{path: "/create", headers: map[string]string{"x-pentad-cell": "rz01.hz-a"}, status: 200},
 	} {
-		until(t, fmt.Sprintf("request %v", call), func() error { return call.check(address) })
+		for _, address := range addresses {
+			until(t, fmt.Sprintf("request %v", call), func() error { return call.check(address) })
+		}
 	}
 }
 

@@ -26,7 +26,7 @@ import (
 // These services speak Dubbo and Bolt. Their instances come and go with those of service and shardedService, and have the same names.
 const rpcService, shardedRPCService = "orders.shop", "wallets.shop"
 
-var shardedRPC = v1alpha1.ServiceBinding{Name: shardedRPCService, Reads: []string{"/shop.Orders/get"}}
+var shardedRPC = v1alpha1.ServiceBinding{Name: shardedRPCService, Reads: manyReads}
 
 // namePrefix turns a loopback address into a host name. If a host begins with 127, Dubbo's servers listen at every address, and its callers
 // connect to the machine's own address.

@@ -121,7 +121,11 @@ func (s *spoiler) spoil(node string, resource *anypb.Any) {
 			err = resource.MarshalFrom(cluster)
 		}
 	case resource.UnmarshalTo(routes) == nil && routes.GetName() == shardedService+":grpc":
-		action := routes.GetVirtualHosts()[0].GetRoutes()[0].GetRoute()
+		host, writes := routes.GetVirtualHosts()[0], &routev3.RouteList{}
+		if host.GetMatcher().GetOnNoMatch().GetAction().GetTypedConfig().UnmarshalTo(writes) == nil { // Envoy's form during a freeze
+			host.Matcher, host.Routes = nil, writes.GetRoutes()
+		}
+		action := host.GetRoutes()[0].GetRoute()
 		sent.request = max(action.GetTimeout().AsDuration(), action.GetMaxStreamDuration().GetMaxStreamDuration().AsDuration())
 		if slices.Contains(s.bad, sent.request) {
 			action.ClusterSpecifier = &routev3.RouteAction_WeightedClusters{WeightedClusters: &routev3.WeightedCluster{}}

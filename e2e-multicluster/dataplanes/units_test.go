@@ -21,12 +21,15 @@ const shardedService = "accounts.shop"
 // refusedCall is the outcome of a call that a route refuses.
 var refusedCall = codes.FailedPrecondition.String()
 
+// manyReads are so many that routes match them by a regular expression. No caller of shardedService uses them.
+var manyReads = []string{"/shop.Orders/get", "/shop.Orders/list", "/shop.Orders/creat", "/shop.Catalog/*", "/grpc.health.v1.Health/Chec"}
+
 // declareUnits starts shardedService: rz01 owns the shards 0 to 4, and rz02 those from 5 to 9. An instance has the name of its unit.
 func (e *estate) declareUnits(others ...v1alpha1.ServiceBinding) {
 	e.Helper()
 	spec := v1alpha1.UnitizationSpec{
 		Shards: 10, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyLastDigits}, Guard: true,
-		Services: append(others, v1alpha1.ServiceBinding{Name: shardedService}),
+		Services: append(others, v1alpha1.ServiceBinding{Name: shardedService, Reads: manyReads}),
 		// A freeze ends with the permits at the latest. Relays acknowledge none for as long after their start.
 		Permit: v1alpha1.PermitTerms{Duration: &metav1.Duration{Duration: patience / 2}},
 	}
