@@ -130,11 +130,8 @@ func (s *Site) waitReady(ctx context.Context, within time.Duration, name string)
 
 // readiness returns the URL that shows whether a process is ready.
 func (s *Site) readiness(name string) string {
-	switch status, _ := s.supervisor.Status(name); {
-	case status.Spec.envoyAdmin != "":
+	if status, _ := s.supervisor.Status(name); status.Spec.envoyAdmin != "" {
 		return "http://" + status.Spec.envoyAdmin + "/ready"
-	case status.Spec.Role == RoleKeeper: // its database refuses reads until the Store is declared
-		return "http://" + s.Admin(name) + "/readyz?exclude=reads"
 	}
 	return "http://" + s.Admin(name) + "/readyz"
 }

@@ -38,8 +38,6 @@ type Admin struct {
 	Metrics  prometheus.Gatherer
 	// Ready returns the reason why the process does not serve yet, or nil.
 	Ready func() error
-	// ReadyExcept replaces Ready for /readyz?exclude=KEY. It may be nil.
-	ReadyExcept map[string]func() error
 	// Status returns the content of /status.
 	Status func() any
 	// GRPC is a grpc.Server, or nil.
@@ -53,12 +51,8 @@ type Admin struct {
 func (a Admin) Run(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		ready := a.ReadyExcept[r.URL.Query().Get("exclude")]
-		if ready == nil {
-			ready = a.Ready
-		}
-		if err := ready(); err != nil {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := a.Ready(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}

@@ -9,6 +9,7 @@ type Live struct {
 	// Relays has, for each center with relays, the time since one of them was last heard.
 	Relays map[string]time.Duration
 	// Troubled has all rates of the services with calls that failed, were shed or were dropped. It leaves out relays that are stale.
+	// Dropped counts only planned drops.
 	Troubled map[Key]Rate
 }
 
@@ -31,6 +32,9 @@ func (r *Reader) Live() Live {
 		}
 		for relay, latest := range service.latest {
 			for to, row := range latest.rows {
+				if to.Center == "" { // a drop that no shift planned is also counted as failed
+					row.rate.Dropped = above(row.rate.Dropped, row.rate.Failed)
+				}
 				if key := (Key{name, relay.status.Center, to.Center, to.Unit}); !stale[relay] {
 					live.Troubled[key] = live.Troubled[key].Add(row.rate)
 				}
