@@ -38,8 +38,9 @@ func levelOf(command *intentpb.Command) uint32 {
 		return 3
 	case *intentpb.Command_SetConditions:
 		for _, c := range o.SetConditions.GetConditions() {
-			if c.GetType() == v1alpha1.ConditionServed {
-				return v1alpha1.ServedLevel
+			switch c.GetType() {
+			case v1alpha1.ConditionServed, v1alpha1.ConditionWritable, v1alpha1.ConditionAddressesUnique, v1alpha1.ConditionKeepersInCharge:
+				return 5
 			}
 		}
 		return v1alpha1.ConditionsLevel
