@@ -21,6 +21,7 @@ func Outage(e Evidence) *answers.Outage {
 		}
 	}
 	o := &answers.Outage{Reason: answers.OutagePrimary, Message: "the primary in " + c.primary.Center, Remedy: see + OrMove(e, nil)}
+	setting, refuses := notGreenCheck(c.primary.Findings, fence.CheckWrites)
 	switch state := c.primary.state(); {
 	case state != answers.MemberOpen && e.Store.Spec.MaintenanceOf(c.primary.Center) != nil:
 		o.Message, o.Unknown, o.Remedy = o.Message+" is in maintenance", state == answers.MemberUnknown, "end the maintenance: see `pentad store maintenance`"
@@ -30,6 +31,8 @@ func Outage(e Evidence) *answers.Outage {
 		o.Message += " doesn't answer"
 	case state == answers.MemberClosed:
 		o.Message += " refuses writes"
+	case refuses:
+		o.Message, o.Remedy = o.Message+" refuses writes: "+printable(setting.GetFinding()), see
 	default:
 		return c.unacknowledged(see)
 	}

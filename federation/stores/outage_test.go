@@ -18,6 +18,7 @@ func TestAStoreServesOnlyWithAnOpenPrimaryAndEnoughStandbys(t *testing.T) {
 		"with a standby":         {[]edit{fails("a", "server"), dead("b")}, "PrimaryFails false", "--to c --mode Disaster --without-standby --accept-data-loss"},
 		"the primary is closed":  {[]edit{closed, asynchronous}, "PrimaryFails false", "Disaster --accept-data-loss"},
 		"the primary is silent":  {[]edit{dead("a")}, "PrimaryFails true", "no current findings"},
+		"a read-only default":    {[]edit{fails("a", "writes")}, "PrimaryFails false", "refuses writes: it is wrong"},
 		"no standby follows":     {[]edit{fails("b", "server"), fails("c", "role")}, "TooFewStandbys false", "b or c"},
 		"a standby may follow":   {[]edit{fails("b", "server"), dead("c")}, "TooFewStandbys true", "--without-standby"},
 		"commits wait for none":  {[]edit{dead("b"), dead("c"), asynchronous}, "", ""},

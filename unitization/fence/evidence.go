@@ -48,6 +48,7 @@ const (
 	CheckOrder   = "order"   // the member has carried out the order in force
 	CheckProcess = "process" // the keeper can start the server
 	CheckStray   = "stray"   // the member has no writes that no order allowed
+	CheckWrites  = "writes"  // no setting stops the writes of applications at an open member
 	CheckPermit  = "permit"  // the agent and a relay grant permits
 )
 

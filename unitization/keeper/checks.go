@@ -83,6 +83,9 @@ func (m *member) Findings(context.Context) (fence.Findings, error) {
 	if m.down != nil {
 		add(fence.CheckProcess, fence.Red, "the database is not available: "+m.down.Error(), "see the keeper's log, which includes the server's output")
 	}
+	if why := m.refusesWrites(); m.role.Open && why != "" { // yellow, because a switchover may be the way out
+		add(fence.CheckWrites, fence.Yellow, why, "change that setting: the member is open, but applications can't write")
+	}
 	if m.core.task != nil && m.core.task.HoldsPermit {
 		f.Checks = append(f.Checks, m.permitCheck())
 	}

@@ -212,7 +212,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	if listener := k.listeners["admin"]; listener != nil {
 		admin := process.Admin{
 			Listener: listener, Metrics: k.metrics, Ready: k.member.ready, Status: k.status, Log: k.log,
-			Pages: map[string]http.HandlerFunc{"/primary": k.servePrimary}, ReadyExcept: map[string]func() error{"reads": k.member.answers},
+			Pages: map[string]http.HandlerFunc{"/primary": healthPage(k.member.writable, "open"), "/readable": healthPage(k.member.readable, "readable")},
 		}
 		serve(func() error { return admin.Run(serving) })
 	}

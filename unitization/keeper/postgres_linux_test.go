@@ -342,7 +342,7 @@ func (m *realMember) awaitOpen() {
 	eventually(m.e.t, m.Name+" is open", func() error { return errors.Join(m.page("/primary", http.StatusOK), m.write()) })
 }
 
-// awaitClosed waits until the member answers, but takes no writes. It must be ready exactly if it serves the reads of applications.
+// awaitClosed waits until the member answers, but takes no writes. It must be readable exactly if it serves the reads of applications.
 func (m *realMember) awaitClosed() {
 	m.e.t.Helper()
 	eventually(m.e.t, m.Name+" is closed", func() error {
@@ -354,7 +354,7 @@ func (m *realMember) awaitClosed() {
 		if m.run(m.appDSN(), "SELECT 1", new(int)) != nil {
 			ready = http.StatusServiceUnavailable
 		}
-		return errors.Join(m.page("/primary", http.StatusServiceUnavailable), m.page("/readyz", ready), m.page("/readyz?exclude=reads", http.StatusOK))
+		return errors.Join(m.page("/primary", http.StatusServiceUnavailable), m.page("/readable", ready), m.page("/readyz", http.StatusOK))
 	})
 }
 
@@ -373,6 +373,7 @@ func (m *realMember) checkReadOnlyDefault() {
 	eventually(t, "the primary serves only reads", func() error {
 		return errors.Join(m.page("/primary", http.StatusServiceUnavailable), m.page("/readyz", http.StatusOK))
 	})
+	m.awaitCheck(fence.CheckWrites, fence.Yellow, "")
 	must(t, os.WriteFile(path, before, 0o600))
 	m.awaitCheck(fence.CheckConnections, fence.Green, "")
 	must(t, m.page("/primary", http.StatusServiceUnavailable)) // the server has not read the file yet

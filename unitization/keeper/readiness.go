@@ -10,8 +10,8 @@ import (
 	"pentad.dev/pentad/unitization/fence"
 )
 
-// answers returns an error while the database doesn't answer. Unlike ready, it needs no order.
-func (m *member) answers() error {
+// ready returns an error while the database doesn't answer. It doesn't depend on orders, because the agent must reach a keeper that has none.
+func (m *member) ready() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -23,9 +23,9 @@ func (m *member) answers() error {
 	return nil
 }
 
-// ready returns an error unless the database answers, and serves the reads of applications.
-func (m *member) ready() error {
-	if err := m.answers(); err != nil {
+// readable returns an error unless the database answers, and serves the reads of applications.
+func (m *member) readable() error {
+	if err := m.ready(); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -46,11 +46,16 @@ func (m *member) writable() error {
 	if !m.role.Open {
 		return errors.New("closed")
 	}
-	admission := m.admission()
-	if why := cmp.Or(admission.RefusesWrites, admission.RefusesReads); why != "" {
+	if why := m.refusesWrites(); why != "" {
 		return errors.New("open, but applications can't write: " + why)
 	}
 	return nil
+}
+
+// refusesWrites returns what stops the writes of applications even at an open member, or an empty string. The caller holds the lock.
+func (m *member) refusesWrites() string {
+	admission := m.admission()
+	return cmp.Or(admission.RefusesWrites, admission.RefusesReads)
 }
 
 // admission returns the driver's last finding, unless it is out of date. The step that opens a member admits applications, so a finding from
@@ -62,11 +67,13 @@ func (m *member) admission() fence.Admission {
 	return m.evidence.Admission
 }
 
-// servePrimary answers every method, because HAProxy checks with OPTIONS by default.
-func (k *Keeper) servePrimary(w http.ResponseWriter, _ *http.Request) {
-	if err := k.member.writable(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
+// healthPage answers every method, because HAProxy checks with OPTIONS by default.
+func healthPage(check func() error, good string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := check(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		_, _ = fmt.Fprintln(w, good)
 	}
-	_, _ = fmt.Fprintln(w, "open")
 }

@@ -29,7 +29,7 @@ func TestReadinessRestsOnWhatApplicationsCanDo(t *testing.T) {
 			server: &server{}, answered: true, role: link.Role{Open: c.open}, era: c.steps,
 			evidence: fence.Evidence{Admission: c.found}, inspected: time.Now().Add(-c.age),
 		}
-		if ready, writable := m.ready(), m.writable(); (ready == nil) != c.ready || (writable == nil) != c.writable {
+		if ready, writable := m.readable(), m.writable(); (ready == nil) != c.ready || (writable == nil) != c.writable {
 			t.Errorf("%s: got %v and %v, want ready %v and writable %v", name, ready, writable, c.ready, c.writable)
 		}
 	}
