@@ -208,6 +208,9 @@ func (w wireInstance) instance(preferSecure bool) (registry.Instance, error) {
 			instance.Metadata[name] = string(value)
 		}
 	}
+	if secure && port.Number == w.SecurePort.Number {
+		instance.MarkTLS()
+	}
 	return instance, nil
 }
 

@@ -23,6 +23,8 @@ const (
 	bothPorts = `"port":{"$":80,"@enabled":"true"},"securePort":{"$":443,"@enabled":"true"}`
 )
 
+var withTLS = map[string]string{registry.TLSKey: "true"}
+
 // listOf returns an answer with one application.
 func listOf(instances string) []byte {
 	return fmt.Appendf(nil, `{"applications":{"apps__hashcode":"UP_1_","application":[{"name":"ORDERS","instance":%s}]}}`, instances)
@@ -35,8 +37,8 @@ func TestInstancesAreDecoded(t *testing.T) {
 		want   registry.Instance
 	}{
 		{`"status":"UP",` + bothPorts, false, registry.Instance{Port: 80}},
-		{`"status":"UP",` + bothPorts, true, registry.Instance{Port: 443}},
-		{`"status":"UP","port":{"$":80,"@enabled":false},"securePort":{"$":"443","@enabled":true}`, false, registry.Instance{Port: 443}},
+		{`"status":"UP",` + bothPorts, true, registry.Instance{Port: 443, Metadata: withTLS}},
+		{`"status":"UP","port":{"$":80,"@enabled":false},"securePort":{"$":"443","@enabled":true}`, false, registry.Instance{Port: 443, Metadata: withTLS}},
 		{`"status":"UP","port":{"$":80},"securePort":{"$":443,"@enabled":"false"}`, true, registry.Instance{Port: 80}},
 		{`"status":"OUT_OF_SERVICE",` + bothPorts, false, registry.Instance{Port: 80, State: draining}},
 		{`"status":"DOWN",` + bothPorts, false, registry.Instance{Port: 80, State: unhealthy}},
@@ -95,6 +97,13 @@ func TestARegistrationDecodesToTheStoredEntry(t *testing.T) {
 			t.Fatalf("%v is stored as %v", entry.State, want.State)
 		}
 	})
+}
+
+func TestAnEntryWithTLSHasOnlyASecurePort(t *testing.T) {
+	body, err := new(client).encode(registry.Entry{Service: "orders", Instance: registry.Instance{Port: 443, Metadata: withTLS}})
+	if want := `"port":{"$":443,"@enabled":"false"},"securePort":{"$":443,"@enabled":"true"}`; !strings.Contains(string(body), want) {
+		t.Errorf("got %s, %v, want %s", body, err, want)
+	}
 }
 
 func TestANameThatCannotBePartOfAPathIsRefused(t *testing.T) {

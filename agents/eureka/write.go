@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/agents/registry"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -155,12 +156,13 @@ func (c *client) encode(entry registry.Entry) ([]byte, error) {
 	metadata := map[string]string{}
 	maps.Copy(metadata, entry.Metadata)
 	metadata[registry.OriginKey] = entry.Origin.String()
+	secure := c.settings.SecurePort || entry.ExpectsTLS(v1alpha1.RegistryEureka)
 	type object = map[string]any
 	return json.Marshal(object{"instance": object{
 		"instanceId": c.idOf(entry), "app": strings.ToUpper(entry.Service), "vipAddress": entry.Service, "secureVipAddress": entry.Service,
 		"hostName": entry.Host, "ipAddr": entry.Host, "status": status, "metadata": metadata,
-		"port":           object{"$": entry.Port, "@enabled": strconv.FormatBool(!c.settings.SecurePort)},
-		"securePort":     object{"$": entry.Port, "@enabled": strconv.FormatBool(c.settings.SecurePort)},
+		"port":           object{"$": entry.Port, "@enabled": strconv.FormatBool(!secure)},
+		"securePort":     object{"$": entry.Port, "@enabled": strconv.FormatBool(secure)},
 		"dataCenterInfo": object{"@class": "com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo", "name": "MyOwn"},
 		"leaseInfo":      object{"renewalIntervalInSecs": int(renewEvery.Seconds()), "durationInSecs": int(lease.Seconds())},
 	}})

@@ -32,7 +32,7 @@ func TestServicesThatAreNotImportedAreNamed(t *testing.T) {
 
 func TestAnEmptyGroupSaysWhatIsThere(t *testing.T) {
 	for _, c := range []struct{ path, answer, want string }{
-		{"/v1/ns/catalog/services", `{"serviceList":[{"groupName":"shop"}]}`, `Nacos has the group "shop"`},
+		{"/v1/ns/catalog/services", `{"serviceList":[{"groupName":"DEFAULT_GROUP"},{"groupName":"shop"}]}`, `Nacos has the group "shop"`},
 		{"/v3/admin/ns/service/list", `{"code":0,"data":{"pageItems":[{"groupName":"shop"}]}}`, `Nacos has the group "shop"`},
 		{"/v3/admin/core/namespace/list", `{"data":[{"namespace":"7f","namespaceShowName":"prod"}]}`, `"7f" (shown as "prod")`},
 		{"/none", "", "in the console"},

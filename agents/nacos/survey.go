@@ -42,7 +42,9 @@ func (c *client) explainEmpty(ctx context.Context, address string) string {
 	var there []string
 	get(&services, "/v1/ns/catalog/services", "/v3/admin/ns/service/list")
 	for _, s := range slices.Concat(services.ServiceList, services.Data.PageItems) {
-		there = append(there, fmt.Sprintf("the group %.64q", s.GroupName))
+		if s.GroupName != c.settings.Group { // its services may be empty, or have only exported entries
+			there = append(there, fmt.Sprintf("the group %.64q", s.GroupName))
+		}
 	}
 	if len(there) == 0 {
 		get(&namespaces, "/v1/console/namespaces", "/v3/admin/core/namespace/list")
@@ -55,5 +57,5 @@ func (c *client) explainEmpty(ctx context.Context, address string) string {
 	if there = slices.Compact(there); len(there) > 0 {
 		advice = "Nacos has " + strings.Join(there[:min(len(there), 10)], ", ")
 	}
-	return fmt.Sprintf("spec.nacos: the group %q of the namespace %q has no instance: %s", c.settings.Group, c.settings.Namespace, advice)
+	return fmt.Sprintf("spec.nacos: the group %q of the namespace %q has no instance to import: %s", c.settings.Group, c.settings.Namespace, advice)
 }

@@ -2,8 +2,10 @@ package registries
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/reader"
@@ -111,7 +113,16 @@ func (r *runner) importReport() *modelpb.ImportReport {
 	case fed.Stopped:
 		report.State, report.Error = modelpb.RegistryState_REGISTRY_STATE_FAILED, limited(fed.Error)
 	case fed.Answered && read.Connected:
-		report.State, report.Error = modelpb.RegistryState_REGISTRY_STATE_SYNCED, limited(read.Mismatch)
+		report.State, report.Error = modelpb.RegistryState_REGISTRY_STATE_SYNCED, limited(remarks(read))
 	}
 	return report
+}
+
+// remarks returns the message of an import that works.
+func remarks(read reader.Status) string {
+	if read.Waiting == 0 {
+		return read.Mismatch
+	}
+	return strings.TrimSuffix(fmt.Sprintf("the registry no longer lists %d of the %d instances: they can get calls until the grace period "+
+		"after a reconnect ends, and the registry confirms a large removal; %s", read.Waiting, read.Instances, read.Mismatch), "; ")
 }

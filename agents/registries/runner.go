@@ -56,6 +56,7 @@ func (r *runner) reconcile(ctx context.Context, object *v1alpha1.Registry) {
 	report := &modelpb.RegistryReport{Registry: r.name, Uid: string(object.UID), Generation: object.Generation}
 	report.Import = r.reconcileImport(ctx, object, renewed)
 	report.Export = r.reconcileExport(ctx, object, renewed)
+	shareLoss(report)
 	r.report(report)
 }
 

@@ -56,3 +56,11 @@ func appendLimited(list []string, text string) []string {
 	}
 	return append(list, limited(text))
 }
+
+// shareLoss marks a synced export as lost while the import gets no answer from the same registry. An idle export asks only once a minute.
+func shareLoss(report *modelpb.RegistryReport) {
+	i, e := report.GetImport(), report.GetExport()
+	if i.GetState() == modelpb.RegistryState_REGISTRY_STATE_LOST && model.ExportStateName(e) == "Synced" {
+		e.State, e.Error = i.GetState(), i.GetError()
+	}
+}

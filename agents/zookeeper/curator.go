@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/dubbo"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -66,6 +67,9 @@ func decodeCurator(id string, data []byte) (instance registry.Instance, ofDubbo 
 		instance.Port = *c.Port
 	} else if c.SSLPort != nil {
 		instance.Port = *c.SSLPort
+	}
+	if c.SSLPort != nil && *c.SSLPort == instance.Port {
+		instance.MarkTLS()
 	}
 	if c.Enabled != nil && !*c.Enabled {
 		instance.State = modelpb.EndpointState_ENDPOINT_STATE_DRAINING
@@ -138,8 +142,13 @@ func encodeSpring(id string, entry registry.Entry, now time.Time) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+	// Curator takes the scheme from sslPort, and the number in springURI from port, so TLS needs both.
+	var sslPort *int
+	if entry.ExpectsTLS(v1alpha1.RegistryZooKeeper) {
+		sslPort = &entry.Port
+	}
 	data, err := json.Marshal(curatorInstance{
-		Name: entry.Service, ID: id, Address: entry.Host, Port: &entry.Port, Payload: inner, Registered: now.UnixMilli(),
+		Name: entry.Service, ID: id, Address: entry.Host, Port: &entry.Port, SSLPort: sslPort, Payload: inner, Registered: now.UnixMilli(),
 		ServiceType: "PERMANENT", // Curator's cleaner deletes old instances of the type STATIC
 		URISpec:     json.RawMessage(springURI),
 	})

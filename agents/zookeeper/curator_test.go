@@ -110,3 +110,16 @@ func TestOnlyAnswersOfAPossibleLengthReachTheLibrary(t *testing.T) {
 		}
 	}
 }
+
+func TestAPortWithTLSIsWrittenAsSSLPort(t *testing.T) {
+	for ports, want := range map[string]string{
+		`"sslPort":443`:            `"port":443,"sslPort":443`,
+		`"port":443,"sslPort":443`: `"port":443,"sslPort":443`,
+		`"port":80,"sslPort":443`:  `"port":80,"sslPort":null`,
+	} {
+		instance, _ := decodeSpring("1", []byte("{"+ports+"}"))
+		if got, err := encodeSpring("1", registry.Entry{Instance: instance}, time.Now()); !strings.Contains(string(got), want) {
+			t.Errorf("%s: got %s, %v, want %s", ports, got, err, want)
+		}
+	}
+}

@@ -24,6 +24,7 @@ const maxValidTraits = 256
 // mapping applies a Registry's spec to single names and instances. Only one goroutine at a time may use it.
 type mapping struct {
 	estate   string
+	kind     v1alpha1.RegistryType
 	names    *registry.Names
 	patterns []string
 	networks []netip.Prefix
@@ -54,9 +55,9 @@ func newMapping(cfg Config) (*mapping, error) {
 	}
 	m := &mapping{
 		estate: cfg.Estate, names: names, patterns: imports.Services, metadata: imports.Clusters[i].Metadata,
-		labels: slices.Compact(slices.Sorted(slices.Values(imports.Labels))), port: portOf(cfg.Spec), faults: cfg.Faults,
+		labels: slices.Compact(slices.Sorted(slices.Values(append([]string{registry.TLSKey}, imports.Labels...)))), port: portOf(cfg.Spec), faults: cfg.Faults,
 		valid: map[traits]unique.Handle[traits]{}, metadataKeys: slices.Sorted(maps.Keys(imports.Clusters[i].Metadata)),
-		hostNames: imports.ResolveHostNames, section: "the layout",
+		hostNames: imports.ResolveHostNames, section: "the layout", kind: cfg.Spec.Type,
 	}
 	if kind := string(cfg.Spec.Type); kind != "" {
 		m.section = "spec." + strings.ToLower(kind[:1]) + kind[1:]
@@ -179,7 +180,9 @@ func (m *mapping) otherNetwork(address netip.Addr) string {
 func (m *mapping) traits(i registry.Instance) (none unique.Handle[traits], _ error) {
 	var labels []string
 	for _, key := range m.labels {
-		if value, ok := i.Metadata[key]; ok {
+		if key == registry.TLSKey && i.ExpectsTLS(m.kind) {
+			labels = append(labels, key+"=true")
+		} else if value, ok := i.Metadata[key]; ok {
 			if !model.IsLabelValue(value) {
 				return none, fmt.Errorf("the metadata %s=%.100q can't be a label: use at most 63 letters, digits, '-', '_' and '.'", key, value)
 			}

@@ -40,6 +40,7 @@ var rules = []struct {
 	{"entries from this estate are dropped", origins, reader.Faults{ImportOwnEntries: true}},
 	{name: "a service outlives its last instance by a day", scenario: vacantService},
 	{name: "settings that match nothing are explained", scenario: typos},
+	{name: "a port with TLS gets a label", scenario: tlsLabel},
 	{name: "a host name follows DNS", scenario: hostNames},
 	{name: "addresses stay while DNS doesn't answer", scenario: silentDNS},
 	{name: "a name in another cluster counts in a collision", scenario: nameElsewhere},
@@ -396,6 +397,19 @@ func TestAWrongSpecIsRefusedWithItsField(t *testing.T) {
 		spoil(cfg.Spec)
 		if _, err := reader.New(cfg); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("got %v, want an error about %s", err, field)
+		}
+	}
+}
+
+func tlsLabel(h *harness) {
+	for kind, secure := range map[v1alpha1.RegistryType]string{v1alpha1.RegistryConsul: "true", v1alpha1.RegistryNacos: "true", v1alpha1.RegistryEureka: ""} {
+		h.cfg.Spec.Type = kind
+		h.begin(services{"orders": {
+			instance(0), with(1, (*registry.Instance).MarkTLS), with(2, func(i *registry.Instance) { i.Metadata = map[string]string{"secure": "true"} }),
+		}})
+		for n, want := range []string{"", "true", secure} {
+			got := h.endpoint("orders", n).GetDetails().GetLabels()[registry.TLSKey]
+			h.expect(got == want, "%s, instance %d: got %q, want %q", kind, n, got, want)
 		}
 	}
 }

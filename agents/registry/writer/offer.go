@@ -91,6 +91,7 @@ func (c *core) offerOf(cat *catalog.Catalog, name, native string) (o offer) {
 				Host: e.Address.String(), Port: int(e.Port), State: e.State, Weight: weight(cluster, e),
 				Metadata: maps.Clone(e.Details.GetLabels()), Aliases: s.Details.GetAliases(), Origin: from.origin,
 			}}
+			entry.AnnounceTLS(c.cfg.Spec.Type)
 			if servesDubbo(c.cfg.Spec, native) {
 				if entry.Dubbo = from.dubbo; from.dubbo == "" && from.provider {
 					o.problem = cmp.Or(o.problem, fmt.Sprintf("the endpoint %s of %s is written without the provider's settings, so consumers may repeat calls: "+
