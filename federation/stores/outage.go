@@ -7,6 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -34,7 +35,10 @@ func Outage(e Evidence) *answers.Outage {
 	case refuses:
 		o.Message, o.Remedy = o.Message+" refuses writes: "+printable(setting.GetFinding()), see
 	default:
-		return c.unacknowledged(see)
+		if waits := c.unacknowledged(see); waits != nil || !isRed(c.primary.Findings, fence.CheckConnections) {
+			return waits
+		}
+		o.Message, o.Unknown = o.Message+" may refuse applications, because its check connections is red", true
 	}
 	return o
 }
@@ -69,11 +73,15 @@ func (c checker) unacknowledged(see string) *answers.Outage {
 		return m.Center != c.primary.Center && (!m.up() || isRed(m.Findings, fence.CheckRole))
 	})
 	lacking := c.Store.Spec.AcknowledgementsNeeded() - (len(c.Members) - 1 - len(absent))
+	hang := slices.ContainsFunc(c.primary.Findings.GetChecks(), func(c *modelpb.StoreCheck) bool { return c.GetName() == fence.CheckCommits })
 	if lacking <= 0 || c.Store.Status.WithoutStandby {
+		if hang {
+			return &answers.Outage{Reason: answers.OutageStandbys, Remedy: see, Message: "commits hang, because too few standbys acknowledge them"}
+		}
 		return nil
 	}
 	o := &answers.Outage{
-		Reason: answers.OutageStandbys, Remedy: see, Unknown: len(c.centers(func(m Member) bool { return !m.current() })) >= lacking,
+		Reason: answers.OutageStandbys, Remedy: see, Unknown: !hang && len(c.centers(func(m Member) bool { return !m.current() })) >= lacking,
 		Message: "commits wait for a standby, and none is known to follow in " + strings.Join(absent, " or "),
 	}
 	if command := c.goOnAlone(); command != "" {

@@ -12,17 +12,20 @@ func TestAStoreServesOnlyWithAnOpenPrimaryAndEnoughStandbys(t *testing.T) {
 		edits      []edit
 		want, says string
 	}{
-		"healthy":                {nil, "", ""},
-		"one standby is down":    {[]edit{fails("b", "server")}, "", ""},
-		"the primary is down":    {[]edit{fails("a", "server")}, "PrimaryFails false", "move db --to b --mode Disaster`"},
-		"with a standby":         {[]edit{fails("a", "server"), dead("b")}, "PrimaryFails false", "--to c --mode Disaster --without-standby --accept-data-loss"},
-		"the primary is closed":  {[]edit{closed, asynchronous}, "PrimaryFails false", "Disaster --accept-data-loss"},
-		"the primary is silent":  {[]edit{dead("a")}, "PrimaryFails true", "no current findings"},
-		"a read-only default":    {[]edit{fails("a", "writes")}, "PrimaryFails false", "refuses writes: it is wrong"},
-		"no standby follows":     {[]edit{fails("b", "server"), fails("c", "role")}, "TooFewStandbys false", "b or c"},
-		"a standby may follow":   {[]edit{fails("b", "server"), dead("c")}, "TooFewStandbys true", "--without-standby"},
-		"commits wait for none":  {[]edit{dead("b"), dead("c"), asynchronous}, "", ""},
-		"etcd has other members": {[]edit{withEtcd, dead("a"), opened("b"), opened("c")}, "", ""},
+		"healthy":                 {nil, "", ""},
+		"one standby is down":     {[]edit{fails("b", "server")}, "", ""},
+		"the primary is down":     {[]edit{fails("a", "server")}, "PrimaryFails false", "move db --to b --mode Disaster`"},
+		"with a standby":          {[]edit{fails("a", "server"), dead("b")}, "PrimaryFails false", "--to c --mode Disaster --without-standby --accept-data-loss"},
+		"the primary is closed":   {[]edit{closed, asynchronous}, "PrimaryFails false", "Disaster --accept-data-loss"},
+		"the primary is silent":   {[]edit{dead("a")}, "PrimaryFails true", "no current findings"},
+		"a read-only default":     {[]edit{fails("a", "writes")}, "PrimaryFails false", "refuses writes: it is wrong"},
+		"no standby follows":      {[]edit{fails("b", "server"), fails("c", "role")}, "TooFewStandbys false", "b or c"},
+		"a standby may follow":    {[]edit{fails("b", "server"), dead("c")}, "TooFewStandbys true", "--without-standby"},
+		"standbys hang":           {[]edit{fails("a", "commits")}, "TooFewStandbys false", "commits hang"},
+		"the primary confirms it": {[]edit{fails("a", "commits"), dead("b"), dead("c")}, "TooFewStandbys false", "b or c"},
+		"logins hang":             {[]edit{fails("a", "connections")}, "PrimaryFails true", "--mode Disaster"},
+		"commits wait for none":   {[]edit{dead("b"), dead("c"), asynchronous}, "", ""},
+		"etcd has other members":  {[]edit{withEtcd, dead("a"), opened("b"), opened("c")}, "", ""},
 	} {
 		o, got := Outage(evidence(c.edits...)), ""
 		if o != nil {

@@ -49,6 +49,9 @@ type facts struct {
 	Longest                          time.Duration
 	// Voters is the number of connected standbys that may acknowledge commits.
 	Voters int
+	// Flushed is the end of a primary's WAL. Acknowledged has the positions of its synchronous standbys, the highest first.
+	Flushed      uint64
+	Acknowledged []uint64
 	// Sender is "host port" of the server that a standby streams from.
 	Sender      string
 	Tablespaces int

@@ -51,6 +51,9 @@ func (d *Driver) withRoom(ctx context.Context, step fence.Step, member fence.Mem
 
 func checkConnections(f facts, t trial, role string) fence.Check {
 	var v verdict
+	if t.unanswered > loginLimit {
+		v.red("the server doesn't answer new connections", "check whether the postmaster hangs, and the machine's load")
+	}
 	if t.readOnly {
 		v.red("default_transaction_read_only is on, so applications can't write while this member is the primary",
 			"remove it from this member's configuration, and reload: a standby refuses writes without it")

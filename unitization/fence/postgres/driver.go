@@ -29,6 +29,7 @@ type Driver struct {
 
 	unlogged unloggedMeter
 	trials   trials
+	stalls   stallMeter
 	// repairs runs repairArchive. loaded is archiver.Loaded at the last reading of restore_command.
 	repairs  background
 	loaded   atomic.Int64

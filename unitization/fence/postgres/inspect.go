@@ -66,6 +66,8 @@ const factsSQL = `SELECT json_build_object(
 'Longest', (SELECT (extract(epoch FROM now() - min(xact_start)) * 1e9)::bigint FROM sessions),
 'Prepared', (SELECT count(*) FROM pg_prepared_xacts),
 'Voters', (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state <> 'async'),
+'Flushed', CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END,
+'Acknowledged', ` + acknowledgedSQL + `,
 'Sender', (SELECT sender_host || ' ' || sender_port FROM pg_stat_wal_receiver WHERE status = 'streaming'),
 'Tablespaces', (SELECT count(*) - 2 FROM pg_tablespace))`
 
@@ -88,6 +90,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		add(checkDisk(d.data.disks()))
 	}
 	f, err := d.facts(ctx)
+	add(d.stalls.observe(time.Now(), f)...)
 	if add(checkServer(evidence.Version, err)); err != nil {
 		return evidence
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pentad.dev/pentad/unitization/fence"
@@ -98,4 +99,29 @@ func TestInspectNamesEachProblem(t *testing.T) {
 	w.expectCheck(a, fence.CheckServer, fence.Red, "doesn't run")
 	w.expectCheck(c, fence.CheckLag, fence.Yellow, "unknown")
 	w.expectCheck(c, fence.CheckRole, fence.Yellow, "doesn't answer")
+}
+
+func TestInspectNoticesProcessesThatHang(t *testing.T) {
+	t.Parallel()
+	w := create(t, 1, "a", "b").start(t)
+	a := w.Task("a", standing)
+	w.write("a", 1)
+	freeze := func(member, query string) (thaw func()) {
+		var pid int
+		w.Must(w.admin(member).QueryRow(t.Context(), query).Scan(&pid))
+		w.Must(syscall.Kill(pid, syscall.SIGSTOP))
+		thaw = func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
+		t.Cleanup(thaw)
+		return thaw
+	}
+
+	thaw := freeze("b", "SELECT pid FROM pg_stat_wal_receiver")
+	w.sql("a", "SET synchronous_commit = local", "CREATE TABLE t ()")
+	w.expectCheck(a, fence.CheckCommits, fence.Yellow, "commits hang")
+	thaw()
+
+	thaw = freeze("a", `SELECT split_part(pg_read_file('postmaster.pid'), E'\n', 1)::int`)
+	w.expectCheck(a, fence.CheckConnections, fence.Red, "doesn't answer new connections")
+	thaw()
+	w.expectCheck(a, fence.CheckConnections, fence.Green)
 }

@@ -15,6 +15,9 @@ import (
 // trialFor is how long Inspect trusts configuration files without a fault, unless the server reloads them.
 const trialFor = 10 * time.Second
 
+// loginLimit is how long logins may go unanswered. It exceeds inspectLimit, so one slow login is no fault.
+const loginLimit = 3 * time.Second
+
 // filesSQL reads the views that parse the configuration files as they are on disk. A changed setting that needs a restart has an error there:
 // https://www.postgresql.org/docs/current/view-pg-file-settings.html. The text of an error in pg_hba.conf may quote a secret.
 const filesSQL = `SELECT (SELECT coalesce('pg_hba.conf has a mistake in line ' || min(line_number) FILTER (WHERE error IS NOT NULL) || ', see pg_hba_file_rules',
@@ -34,6 +37,8 @@ type trial struct {
 	edited bool
 	// readOnly is default_transaction_read_only, which the driver's own sessions override.
 	readOnly bool
+	// unanswered is how long logins have waited since the server last answered one. Open sessions go on while the postmaster hangs.
+	unanswered time.Duration
 }
 
 // trials keeps the last trial. Its lock also guards the trial's directory.
@@ -58,7 +63,10 @@ func (d *Driver) tryFiles(ctx context.Context, f facts) trial {
 	t := d.runTrial(ctx, f)
 	if t.edited = edited; ctx.Err() == nil {
 		d.trials.last, d.trials.at = t, began
-	} else if began.Sub(d.trials.at) > 3*trialFor {
+		return t
+	}
+	d.trials.last.unanswered += t.unanswered
+	if began.Sub(d.trials.at) > 3*trialFor {
 		d.trials.last.unknown = ctx.Err()
 	}
 	return d.trials.last
@@ -88,10 +96,15 @@ func (d *Driver) runTrial(ctx context.Context, f facts) (t trial) {
 	}
 
 	// The pooled connections outlive a change of the password or of pg_hba.conf.
-	if conn, err := d.connect(ctx, self); err == nil {
+	began := time.Now()
+	switch conn, err := d.connect(ctx, self); {
+	case err == nil:
 		hangUp(conn)
-	} else if denied(err) {
+	case denied(err):
 		t.fatal = err
+		return t
+	case ctx.Err() != nil:
+		t.unanswered = time.Since(began)
 		return t
 	}
 	if !f.SeesFiles {
