@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/internal/targets"
+	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -53,7 +54,7 @@ func (s *Core) explainTargets(ctx context.Context, plan []v1alpha1.PlannedMove) 
 	}
 	hearings := s.askHearings(ctx)
 	cells, declared := s.targets.Look(), s.machine.View().Lookup()
-	reports := targets.Reports{Load: s.loads.Service, Pauses: cells.Pauses()}
+	reports := targets.Reports{Load: s.loads.Service, Pauses: cells.Pauses(), Relayless: s.relayless(declared)}
 	var up time.Duration
 	for _, h := range hearings {
 		up = max(up, time.Duration(h.GetUpMs())*time.Millisecond)
@@ -72,6 +73,26 @@ func (s *Core) explainTargets(ctx context.Context, plan []v1alpha1.PlannedMove) 
 		}
 	}
 	return cells.Explain(plan, reports)
+}
+
+// relayless returns targets.Reports.Relayless. A server hears relays through their load reports.
+func (s *Core) relayless(declared v1alpha1.Lookup) map[string][]string {
+	if v1alpha1.EstateLevel(declared) < load.Level {
+		return nil
+	}
+	var centers []string
+	relays, all := s.loads.Live().Relays, map[string][]string{}
+	for c := range declared.Centers() {
+		if silence, ok := relays[c.Name]; !ok || silence > silentAfter {
+			centers = append(centers, c.Name)
+		}
+	}
+	for u := range declared.Unitizations() {
+		if u.Spec.Guard {
+			all[u.Name] = centers
+		}
+	}
+	return all
 }
 
 // targetWarnings returns a warning about the worst target cell of a new switchover, if any has a problem.

@@ -25,6 +25,8 @@ type Reports struct {
 	Watched time.Duration
 	// Networks names the networks of all clusters.
 	Networks []string
+	// Relayless has, for each Unitization with guards, the centers in which no relay is heard.
+	Relayless map[string][]string
 }
 
 // Explain returns the state of each target of a plan, the worst first.
@@ -49,6 +51,9 @@ func (c Cells) Explain(plan []v1alpha1.PlannedMove, r Reports) (all []answers.Ta
 			}
 			if _, ok := loads[s.Name]; !ok {
 				loads[s.Name] = r.Load(s.Name)
+			}
+			if center := state.of.Center; slices.Contains(r.Relayless[name], center) {
+				row.warn("no relay is heard in center %s, and guards that reach no other one refuse writes: start the relays there", center)
 			}
 			row.checkPause(time.Duration(r.Pauses[t.Key()])*time.Millisecond, r.Watched)
 			c.checkReach(row, inherited[name][t.Cell], r.Networks)

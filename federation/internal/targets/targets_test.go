@@ -170,3 +170,13 @@ func TestTheLoadOfADeadCellIsUnknown(t *testing.T) {
 		t.Errorf("got %+v, want no load, and a warning about fewer instances", got)
 	}
 }
+
+func TestATargetWhoseGuardsHaveNoRelayIsNotGreen(t *testing.T) {
+	cells, r := look(Cells{}, 1, orders(t, "r", "r", "r")), reports()
+	r.Relayless = map[string][]string{"users": {"a", "b"}}
+	for cell, want := range map[string]string{"u.b": answers.Yellow, "u.c": answers.Green} {
+		if got := cells.Explain(move(10, "u.a", cell), r)[0]; got.Light != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}
