@@ -47,6 +47,11 @@ func writeOutages(out io.Writer, found answers.Outages, now time.Time) {
 	services = slices.DeleteFunc(services, func(s answers.Outage) bool {
 		return s.Unit != "" && slices.ContainsFunc(down, func(o answers.Outage) bool { return o.Unit == s.Unit })
 	})
+	unknown = slices.DeleteFunc(unknown, func(s answers.Outage) bool { // the line of its unit has the same cause, and is certain
+		return s.Kind == v1alpha1.KindStore && slices.ContainsFunc(down, func(o answers.Outage) bool {
+			return strings.HasSuffix(o.Message, s.Subject()+": "+s.Message)
+		})
+	})
 	if found.Unknown != "" {
 		plain.Line(out, "users: UNKNOWN, because %s", found.Unknown)
 	} else if len(found.List) == 0 {

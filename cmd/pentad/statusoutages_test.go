@@ -17,6 +17,10 @@ func TestTheStatusBeginsWithTheUsersWhoCantWrite(t *testing.T) {
 		{Kind: "Store", Name: "db", Since: since, Message: "hangzhou is silent", Remedy: "move them"},
 		{Kind: answers.KindService, Name: "orders", Unit: "rz01", Since: since, Message: "calls fail", Remedy: "look"},
 	}}
+	confirmed := &answers.Outages{List: []answers.Outage{
+		{Kind: "Unitization", Name: "users", Message: "calls fail, and store db: silent", Remedy: "look"},
+		{Kind: "Store", Name: "db", Unknown: true, Message: "silent", Remedy: "look"},
+	}}
 	const named = "USERS CAN'T WRITE since 2030-01-01 03:00:00 UTC (45s ago):\n  - users, shards 0-24 (unit rz01): hangzhou is silent\n  => move them\n"
 	of := func(raft consensus.Status, outages *answers.Outages) page {
 		return page{server: &server.Status{Name: "a", Raft: raft, Outages: outages}}
@@ -27,6 +31,7 @@ func TestTheStatusBeginsWithTheUsersWhoCantWrite(t *testing.T) {
 		want  string
 	}{
 		"a lost region":     {[]page{of(candidate, &answers.Outages{}), of(deposed, &answers.Outages{}), of(follower, lost)}, named},
+		"calls confirm it":  {[]page{of(follower, confirmed)}, "calls fail, and store db: silent\n  => look\n"},
 		"all is well":       {[]page{of(follower, &answers.Outages{Unitizations: 1, Services: 2})}, "users: no outage: all shards are open, all services have ready instances\n"},
 		"no reports":        {[]page{of(follower, &answers.Outages{Services: 2, CallsUnknown: "X"})}, "whether calls fail is unknown, because X\n"},
 		"it can't tell":     {[]page{of(candidate, &answers.Outages{Unknown: "X"})}, "users: UNKNOWN, because server a can't tell: X\n"},

@@ -2,6 +2,7 @@
 package outage
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	electedWithin = 3 * time.Second
 	// failingFor is how long calls must fail. One failed call stays in a rate for three reports.
 	failingFor = 4 * time.Second
+	// reportedFor is how long rates may include the failures of an outage that has ended, with the default interval of reports.
+	reportedFor = 20 * time.Second
 )
 
 // Facts is what a server knows at one time.
@@ -45,7 +48,11 @@ type Facts struct {
 }
 
 // Watcher remembers when each outage began. The zero value is ready to use. It is not safe for concurrent use.
-type Watcher struct{ since map[subject]time.Time }
+type Watcher struct {
+	since map[subject]time.Time
+	// stopped has, by unit, the last time at which a known cause stopped its writes.
+	stopped map[string]time.Time
+}
 
 type subject struct{ kind, name, unit string }
 
@@ -68,7 +75,9 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 	}
 	ofStores := f.ofStores()
 	since := map[subject]time.Time{}
-	for _, o := range slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices()) {
+	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices())
+	w.doubtOldFailures(all, f.Now)
+	for _, o := range all {
 		key := subject{o.Kind, o.Name, o.Unit}
 		o.Since = earliest(f.Now, o.Since, w.since[key], w.since[subject{o.Kind, o.Name, ""}])
 		since[key] = earliest(o.Since, since[key])
@@ -79,6 +88,26 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 	}
 	w.since = since
 	return found
+}
+
+// doubtOldFailures marks a unit's failing calls as Unknown while the reports still cover an outage whose cause has gone.
+func (w *Watcher) doubtOldFailures(all []answers.Outage, now time.Time) {
+	if w.stopped == nil {
+		w.stopped = map[string]time.Time{}
+	}
+	maps.DeleteFunc(w.stopped, func(_ string, last time.Time) bool { return now.Sub(last) >= reportedFor })
+	for _, o := range all {
+		if o.Kind == v1alpha1.KindUnitization && o.Reason != answers.OutageCalls && !o.Unknown {
+			w.stopped[o.Unit] = now
+		}
+	}
+	for i := range all {
+		o := &all[i]
+		if last, ok := w.stopped[o.Unit]; ok && last.Before(now) && o.Reason == answers.OutageCalls {
+			o.Unknown, o.Remedy = true, "ask again in "+reportedFor.String()+"; if calls still fail, "+o.Remedy
+			o.Message += ", but the reports still include an outage or a move that has just ended"
+		}
+	}
 }
 
 // recorded returns when the outages began that a leader reported before this server listened.

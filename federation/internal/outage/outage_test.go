@@ -57,6 +57,10 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 		"relays can't render it": {func(e *estate) {
 			e.facts.Unserved = map[string][]survey.Problem{"orders": {{Reason: v1alpha1.ReasonNotServed, Message: "too large"}}}
 		}, one + " StaleDataPlanes?; " + two + " StaleDataPlanes?; service orders StaleDataPlanes?", "too large"},
+		"the store has moved alone": {func(e *estate) {
+			e.db.Status.Primary = "b1"
+			e.fail("orders", "one", "a1", 100)
+		}, one + " CallsFail; service orders, shards 0-3,9 (unit one) CallsFail", "the primary of store db is in b1"},
 		"a few calls fail": {func(e *estate) { e.fail("catalog", "", "a1", 10) }, "", ""},
 		"the calls of one center fail": {func(e *estate) {
 			e.fail("catalog", "", "a1", 0)
@@ -138,5 +142,20 @@ func TestAFrozenRegionMakesItsObjectsNotReadyUntilItIsBack(t *testing.T) {
 	}
 	if e.level--; Observations(e, w.Look(e.facts)) != nil {
 		t.Error("the condition is reported beside servers that refuse it")
+	}
+}
+
+func TestFailuresFromBeforeARepairAreNoCertainOutage(t *testing.T) {
+	e, w := newEstate(), Watcher{}
+	e.fail("orders", "two", "a1", 100)
+	e.freeze(time.Minute, "b1")
+	w.Look(e.facts)
+	e.freeze(0, "b1")
+	for _, after := range []time.Duration{failingFor, reportedFor} {
+		e.facts.Now = start.Add(after)
+		got, want := w.Look(e.facts).List, after < reportedFor
+		if len(got) != 2 || got[0].Unknown != want || got[1].Unknown != want {
+			t.Errorf("after %s: got %+v, want the unit and its service with Unknown %t", after, got, want)
+		}
 	}
 }

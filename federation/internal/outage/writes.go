@@ -149,12 +149,28 @@ func (f *finder) ofRange(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 		return causes[at]
 	}
 	if len(causes) == 0 {
-		return f.ofUnitCalls(u, r.Unit, nearlyAll)
+		o := f.ofUnitCalls(u, r.Unit, nearlyAll)
+		if o != nil {
+			o.Remedy += f.distantPrimary(u, r.Unit, centers)
+		}
+		return o
 	}
 	if f.ofUnitCalls(u, r.Unit, many) != nil {
 		causes[0].Unknown, causes[0].Message = false, "calls fail, and "+causes[0].Message
 	}
 	return causes[0]
+}
+
+// distantPrimary continues the remedy for failing calls if the unit's store has moved without it.
+func (f *finder) distantPrimary(u *v1alpha1.Unitization, unit string, centers []string) string {
+	at := slices.IndexFunc(u.Spec.Units, func(declared v1alpha1.Unit) bool { return declared.Name == unit })
+	for s := range f.Declared.Stores() {
+		if at >= 0 && s.Name == u.Spec.Units[at].Store && !slices.Contains(centers, s.Status.Primary) {
+			return fmt.Sprintf("; the primary of store %s is in %s: if the instances in %s don't follow it, move the unit there",
+				s.Name, s.Status.Primary, listed(centers))
+		}
+	}
+	return ""
 }
 
 // ofUnitStore returns a copy of the outage of a unit's store.
