@@ -20,7 +20,7 @@ func (s *Core) openControllers() {
 		Machine: s.machine, Propose: s.proposeHere, Log: s.log,
 		Env: contract.Env{
 			View: func() contract.View { return s.machine.View() }, Feeds: s.feeds, Loads: s.loads,
-			Heard: s.hearsNow, Silent: s.silent, Connected: s.controller.Connected,
+			Heard: s.hearsNow, Silent: s.silent, Connected: s.controller.Connected, Problems: s.loads.Problems,
 			Obstacle: func(plan []v1alpha1.PlannedMove) string { return s.targets.Look().Obstacle(plan) },
 		},
 	}, controllers.All())

@@ -210,5 +210,8 @@ func (r *run) finish() Decision {
 	if !r.seen.InForce {
 		return r.commit(v1alpha1.ShiftDone, "everything is taken back, but not all relays have confirmed it: their data planes may still have weights and drops")
 	}
+	if why := r.unserved(); why != "" {
+		return r.commit(v1alpha1.ShiftDone, "everything is taken back, but data planes may still have weights and drops: "+why)
+	}
 	return r.commit(v1alpha1.ShiftDone, "everything is back")
 }

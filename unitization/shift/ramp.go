@@ -137,6 +137,9 @@ func (r *run) stepOf(name string) (Amounts, bool) {
 
 // unwatched returns why the present step is not known to be good yet, or an empty string (rules 8 and 9).
 func (r *run) unwatched() string {
+	if why := cmp.Or(r.unserved(), r.stalled()); why != "" {
+		return why
+	}
 	for _, spec := range r.spec.Services {
 		if why := r.seen.Services[spec.Name].Unknown; why != "" {
 			return fmt.Sprintf("the load of %s is unknown: %s", spec.Name, why)
@@ -171,7 +174,7 @@ func (r *run) ramp() Decision {
 			steps[spec.Name], after[spec.Name] = shares, r.seen.Services[spec.Name].arrivalOf(shares)
 		}
 	}
-	if why := cmp.Or(r.futile(), r.misplaced()); why != "" && r.state.Phase == v1alpha1.ShiftInForce {
+	if why := cmp.Or(r.futile(), r.unserved(), r.stalled(), r.misplaced()); why != "" && r.state.Phase == v1alpha1.ShiftInForce {
 		return r.commit(v1alpha1.ShiftRamping, why)
 	}
 	if len(steps) == 0 {

@@ -15,6 +15,13 @@ import (
 // Waiting begins the message of a shift that waits.
 const Waiting = "waits: "
 
+const (
+	// impaired begins the warning about a problem of relays that doesn't hold the ramp.
+	impaired = "data planes lack a part of the configuration of "
+	// mostUnfinished is the share of a center's calls that may stay in progress before the center counts as stalled.
+	mostUnfinished = 0.1
+)
+
 // pinned reports whether weights have nothing to choose from, because each shard has one active cell.
 func (s *Service) pinned() bool {
 	return s.Owners != nil && !slices.ContainsFunc(s.Moved, func(o Owner) bool { return len(o.Centers) > 1 })
@@ -50,11 +57,49 @@ func (r *run) futile() (why string) {
 	return why
 }
 
-// warnings returns the weights that can't apply, and then the peaks that don't fit, also in centers that gain nothing.
+// unserved returns why data planes don't get the weights although relays have them, or an empty string.
+func (r *run) unserved() string {
+	for _, spec := range r.spec.Services {
+		if why := r.seen.Services[spec.Name].Unserved; why != "" {
+			return fmt.Sprintf("relays can't serve the shift's routes for %s: %s", spec.Name, why)
+		}
+	}
+	return ""
+}
+
+// stalled describes a center that gained load and piles up calls while a check is unknown, or returns an empty string. This is no bad
+// verdict, because new streams and long polls look the same in load reports.
+func (r *run) stalled() string {
+	check := slices.IndexFunc(r.seen.Checks, func(v Verdict) bool { return v.Is == Unknown })
+	if check < 0 {
+		return ""
+	}
+	for _, spec := range r.spec.Services {
+		s := r.seen.Services[spec.Name]
+		gained, _ := r.gained(spec.Name)
+		for _, center := range gained {
+			if c := s.Centers[center]; s.Unknown == "" && c.Unfinished > max(1, mostUnfinished*c.Arriving) {
+				return fmt.Sprintf("%.0f %% of the calls to %s in %s don't end: unless they are streams, run `pentad shift rollback %s`, or set "+
+					"timeouts.request in the policy so that they count as errors; spec.checks[%d] is unknown: %s",
+					100*c.Unfinished/c.Arriving, spec.Name, center, r.shift.Name, check, r.seen.Checks[check].Why)
+			}
+		}
+	}
+	return ""
+}
+
+// warnings returns the weights that can't apply and the problems of relays, and then the peaks that don't fit, also in centers that gain
+// nothing.
 func (r *run) warnings() (all []string) {
+	if why := r.unserved(); why != "" {
+		all = append(all, why)
+	}
 	for _, spec := range r.spec.Services {
 		if why := r.inapplicable(spec.Name); why != "" {
 			all = append(all, why)
+		}
+		if why := r.seen.Services[spec.Name].Impaired; why != "" {
+			all = append(all, impaired+spec.Name+": "+why)
 		}
 	}
 	lacking := r.overloads(nil, r.atPeak(r.atGoal()))
@@ -88,15 +133,22 @@ func (r *run) reach() Decision {
 	if why := cmp.Or(r.futile(), r.unwatched(), r.misplaced()); why != "" {
 		return waits(why)
 	}
-	if r.state.Phase == v1alpha1.ShiftInForce && !strings.HasPrefix(r.state.Message, Waiting) {
+	message := Shorten(r.summary())
+	if r.state.Phase == v1alpha1.ShiftInForce && !strings.HasPrefix(r.state.Message, Waiting) &&
+		strings.Count(message, impaired) == strings.Count(r.state.Message, impaired) {
 		return Decision{}
 	}
+	return r.commit(v1alpha1.ShiftInForce, message)
+}
+
+// summary returns the message of a shift in force.
+func (r *run) summary() string {
 	checks := "no check judges it"
 	if slices.ContainsFunc(r.seen.Checks, func(v Verdict) bool { return v.Why != nothingToJudge }) {
 		checks = "the checks are good"
 	}
 	if warnings := r.warnings(); len(warnings) > 0 {
-		return r.commit(v1alpha1.ShiftInForce, fmt.Sprintf("the ramp is over, and %s, but %s", checks, strings.Join(warnings, "; ")))
+		return fmt.Sprintf("the ramp is over, and %s, but %s", checks, strings.Join(warnings, "; "))
 	}
-	return r.commit(v1alpha1.ShiftInForce, "the load is where the spec wants it, and "+checks)
+	return "the load is where the spec wants it, and " + checks
 }

@@ -67,3 +67,46 @@ func TestMessagesSayWhatWasNotConfirmed(t *testing.T) {
 		t.Errorf("at the end: got %s, %q", s.shift.Status.Phase, s.shift.Status.Message)
 	}
 }
+
+func TestTheStatusNamesProblemsOfRelaysAndStalledCentersWhileTheyLast(t *testing.T) {
+	fast := taking(0.01)
+	stall := func(s *Service) { s.Centers["c"] = Center{Ready: 5, Arriving: 4, Unfinished: 4} }
+	for want, c := range map[string]struct {
+		spoil func(*Service)
+		calls Calls
+		phase v1alpha1.ShiftPhase
+	}{
+		"routes for catalog: too large":                {func(s *Service) { s.Unserved = "too large" }, fast, v1alpha1.ShiftRamping},
+		"of catalog: no lanes":                         {func(s *Service) { s.Impaired = "no lanes" }, fast, v1alpha1.ShiftInForce},
+		"100 % of the calls to catalog in c don't end": {stall, Calls{Issued: 4}, v1alpha1.ShiftRamping},
+		"the checks are good":                          {stall, fast, v1alpha1.ShiftInForce},
+	} {
+		each := map[string]Calls{"a": fast, "c": fast}
+		s := checked(fewErrors, each)
+		s.pass(300)
+		report, before := s.change, s.shift.Status.Message
+		each["c"], s.change = c.calls, func(sample *Sample) {
+			report(sample)
+			c.spoil(sample.Services["catalog"])
+		}
+		if s.pass(30); s.shift.Status.Phase != c.phase || !strings.Contains(s.shift.Status.Message, want) || Next(s.shift, s.seen).State != nil {
+			t.Errorf("got %s, %q, want it to rest in %s, %q", s.shift.Status.Phase, s.shift.Status.Message, c.phase, want)
+		}
+		each["c"], s.change = fast, report
+		if s.pass(60); s.shift.Status.Phase != v1alpha1.ShiftInForce || s.shift.Status.Message != before {
+			t.Errorf("%s: got %s, %q after the repair, want %q", want, s.shift.Status.Phase, s.shift.Status.Message, before)
+		}
+	}
+}
+
+func TestAShiftThatRelaysCannotServeMakesNoStepButEnds(t *testing.T) {
+	s := newScene()
+	s.change = func(sample *Sample) { sample.Services["catalog"].Unserved = "too large" }
+	if waits := s.pass(100); s.shift.Status.Step != 0 || !strings.Contains(waits, "too large") {
+		t.Errorf("got step %d, %q, want no step", s.shift.Status.Step, waits)
+	}
+	s.now = s.shift.Ends()
+	if s.pass(20); s.shift.Status.Phase != v1alpha1.ShiftDone || !strings.Contains(s.shift.Status.Message, "too large") {
+		t.Errorf("at the end: got %s, %q", s.shift.Status.Phase, s.shift.Status.Message)
+	}
+}

@@ -37,6 +37,8 @@ type Others struct {
 type Service struct {
 	// Unknown is why the load is unknown. Demand and Highest then have their last known values.
 	Unknown string
+	// Unserved is a problem of relays that keeps the shift's weights from data planes. Impaired is any other one with this service.
+	Unserved, Impaired string
 	// Demand has the calls a second that the callers of each center want to make, including the dropped ones.
 	Demand Amounts
 	// Silence is the longest time for which one of the relays that report this demand has not been heard.
@@ -66,6 +68,8 @@ type Center struct {
 	Clusters int
 	// Arriving and Succeeding are calls a second.
 	Arriving, Succeeding float64
+	// Unfinished is how many more calls a second arrive than succeed, fail or are shed.
+	Unfinished float64
 	// Utilisation is what the instances report. 1 means fully used, and 0 unknown.
 	Utilisation float64
 	// Limit is why an autoscaler can't reach the planned load.

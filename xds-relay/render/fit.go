@@ -136,7 +136,7 @@ func (j routeJob) effect(part omission) string {
 	case part == omitLanes && len(j.pools.lanes) > 0:
 		return "lanes get no calls"
 	case part == omitShift && s.Shift != nil:
-		return "TrafficShift " + s.Shift.Name + " is ignored"
+		return "TrafficShift " + s.Shift.Name + " is ignored" // the controller of TrafficShifts looks for these words
 	case part == omitRules && (s.Routes != nil || s.Policy != nil && len(s.Policy.Routes) > 0):
 		return "the routes of the policy and of the Gateway API are ignored"
 	case part == omitPolicy && s.Policy != nil:

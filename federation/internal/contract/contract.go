@@ -106,6 +106,8 @@ type Env struct {
 	Heard, Silent func() func(cluster string) bool
 	// Connected reports whether any server hears a cluster. Only the leader knows; "no" needs a majority of the voters.
 	Connected func(cluster string) (connected, known bool)
+	// Problems returns what each relay can't give its data planes. It may be nil.
+	Problems func() map[string][]load.Problem
 	// Obstacle returns why the target cells of a plan can't take its shards now, or an empty string. It may be nil.
 	Obstacle func([]v1alpha1.PlannedMove) string
 }

@@ -1,9 +1,11 @@
 package trafficshift
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -61,6 +63,10 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 		s.follower, s.places = survey.Follow(s.cfg.Feeds, wanted), map[string]places{}
 	}
 	services := s.follower.Update(s.cfg.Silent())
+	var problems map[string][]survey.Problem
+	if s.cfg.Problems != nil {
+		problems = survey.NewServing(s.cfg.Problems(), view.Lookup()).ByService()
+	}
 	for i, o := range live {
 		sample := shift.Sample{
 			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: s.others(view, o),
@@ -69,6 +75,7 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 		for _, name := range names[i] {
 			service, _ := services.Service(name)
 			s.addService(&sample, o, name, service)
+			addProblems(sample.Services[name], o.Name, problems[name])
 		}
 		s.addReports(&sample, view.Lookup(), o)
 		all = append(all, sample)
@@ -136,6 +143,7 @@ func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, nam
 	}
 	for name, c := range service.Centers {
 		c.Arriving, c.Succeeding = arriving[name].Issued, arriving[name].Succeeded
+		c.Unfinished = c.Arriving - c.Succeeding - arriving[name].Failed - arriving[name].Shed
 		c.Utilisation, _ = arriving[name].Utilisation.Value()
 		service.Centers[name] = c
 	}
@@ -149,6 +157,17 @@ func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, nam
 		calls[center] = shift.Calls{Ended: c.Succeeded + c.Failed, Failed: c.Failed, Issued: c.Issued, Timed: c.Latency.Count, Seconds: c.Latency.Sum / 1000}
 	}
 	sample.Services[name], sample.Calls[name] = service, calls
+}
+
+// addProblems adds the worst problems that relays have with a service. Only the message says which part of the routes a relay leaves out.
+func addProblems(service *shift.Service, shiftName string, problems []survey.Problem) {
+	for _, p := range problems {
+		if p.Reason == v1alpha1.ReasonNotServed || strings.Contains(p.Message, "TrafficShift "+shiftName+" is ignored") {
+			service.Unserved = cmp.Or(service.Unserved, p.Detail())
+		} else {
+			service.Impaired = cmp.Or(service.Impaired, p.Detail())
+		}
+	}
 }
 
 // addReports adds what the agents report about a shift.

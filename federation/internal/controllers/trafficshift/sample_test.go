@@ -1,0 +1,28 @@
+package trafficshift
+
+import (
+	"testing"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/survey"
+	"pentad.dev/pentad/unitization/shift"
+)
+
+func TestOnlyProblemsThatWithholdWeightsHoldAShift(t *testing.T) {
+	for _, c := range []struct {
+		reason, message string
+		holds           bool
+	}{
+		{v1alpha1.ReasonNotServed, "data planes keep its previous endpoints and routes", true},
+		{v1alpha1.ReasonPartlyServed, "TrafficShift sale is ignored, and lanes get no calls", true},
+		{v1alpha1.ReasonPartlyServed, "TrafficShift sale-2 is ignored", false},
+		{v1alpha1.ReasonPartlyServed, "lanes get no calls", false},
+		{v1alpha1.ReasonDataPlaneRejects, "unknown field", false},
+	} {
+		var got shift.Service
+		addProblems(&got, "sale", []survey.Problem{{Reason: c.reason, Message: c.message}})
+		if (got.Unserved != "") != c.holds || (got.Impaired != "") == c.holds {
+			t.Errorf("%+v: got unserved %q and impaired %q", c, got.Unserved, got.Impaired)
+		}
+	}
+}
