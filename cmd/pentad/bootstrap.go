@@ -135,7 +135,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 func writeEnvoy(text []byte, secrets map[string][]byte, folder string) error {
 	for name, content := range secrets {
 		if err := process.ReplaceFile(filepath.Join(folder, name), content, 0o644); err != nil {
-			return fmt.Errorf("secrets: %w", err)
+			return fmt.Errorf("secrets: %w: --secrets must name an existing directory that you may write to", err)
 		}
 	}
 	_, err := os.Stdout.Write(text)

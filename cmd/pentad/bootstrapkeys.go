@@ -3,12 +3,13 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"crypto/ecdsa"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -78,8 +79,8 @@ func setPublicKeyPairs(config *bootstrap.GatewayConfig, certificates, keys []str
 		case leaf == nil:
 			fmt.Fprintf(warnings, "warning: %s or %s can't be read here, so they were not checked\n", name, pair.Key)
 			continue
-		case !slices.Contains([]x509.PublicKeyAlgorithm{x509.RSA, x509.ECDSA}, leaf.PublicKeyAlgorithm):
-			return process.Usagef("--tls-cert %s: has an %s key: Envoy needs RSA or ECDSA", name, leaf.PublicKeyAlgorithm)
+		case !envoyAccepts(leaf):
+			return process.Usagef("--tls-cert %s: Envoy rejects its %s key: use RSA with at least 2048 bits, or ECDSA with at least 256", name, leaf.PublicKeyAlgorithm)
 		case time.Now().After(leaf.NotAfter):
 			fmt.Fprintf(warnings, "warning: %s expired on %s, so callers will refuse it\n", name, leaf.NotAfter.Format(time.DateOnly))
 		}
@@ -93,6 +94,17 @@ func setPublicKeyPairs(config *bootstrap.GatewayConfig, certificates, keys []str
 		}
 	}
 	return nil
+}
+
+// envoyAccepts reports whether Envoy loads a certificate with this key. If not, it may still start, and show callers another certificate.
+func envoyAccepts(leaf *x509.Certificate) bool {
+	switch key := leaf.PublicKey.(type) {
+	case *rsa.PublicKey:
+		return key.N.BitLen() >= 2048
+	case *ecdsa.PublicKey:
+		return key.Params().BitSize >= 256
+	}
+	return false
 }
 
 // repeated is a flag of type string that keeps each value.

@@ -67,9 +67,14 @@ func (s *edge) checkDrain(gateway *envoy) {
 		s.Fatalf("the slow request got %s", got)
 	}
 	until(s.T, "a drain finds that nothing checks the gateway", func() error { return matches(drain("2.1s"), "exit status 1 .*requests still arrive") })
-	s.must(matches(readinessOf(gateway), "503"))
+	answers := func(want string) {
+		for _, suffix := range []string{"", "/", "?from=balancer", "/?"} {
+			s.must(matches(raw(gateway.egress, "GET /.pentad/ready"+suffix), want))
+		}
+	}
+	answers("503")
 	s.printed("gateway", "undrain", "--admin", gateway.admin)
-	s.must(matches(readinessOf(gateway), "200"))
+	answers("200")
 
 	checks.Store(true)
 	until(s.T, "a drain waits for the slow request", func() error { return matches(drain("3s"), "exit status 1 .*raise --timeout") })

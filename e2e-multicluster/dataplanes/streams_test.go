@@ -92,7 +92,7 @@ func (s *guardedShop) openStreams(user string) map[string]chan error {
 		request, _ := http.NewRequestWithContext(s.ctx, http.MethodGet, "https://"+s.gateway.egress+path, nil)
 		request.Host, request.Header = publicHost, http.Header{"Accept": {"text/event-stream"}}
 		if kind == "WebSocket" {
-			request.Header = http.Header{"Connection": {"upgrade"}, "Upgrade": {"websocket"}}
+			request.Header = http.Header{"Connection": {"upgrade"}, "Upgrade": {"WebSocket"}}
 		}
 		request.Header.Set("x-user-id", user)
 		s.sees("(101|200)", func() string {

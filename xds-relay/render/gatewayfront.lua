@@ -125,7 +125,7 @@ end
 
 function envoy_on_request(handle)
   local headers = handle:headers()
-  if headers:get(":path") == "/.pentad/ready" then return handle:respond({[":status"] = "200"}, "ready\n") end
+  if ((headers:get(":path") or "") .. "?"):find("^/%.pentad/ready/?%?") then return handle:respond({[":status"] = "200"}, "ready\n") end
   local service, name = handle:streamInfo():routeName():match("^(%S+) ?(.*)")
   if not service then return end
   local unitization = unitizations[name]

@@ -48,7 +48,8 @@ const filterReady = "pentad.ready"
 // readiness returns the configuration of filterReady. With byFront, the front's script gives the good answer, so a gateway without routes
 // is not ready.
 func readiness(byFront bool) *healthv3.HealthCheck {
-	return &healthv3.HealthCheck{PassThroughMode: wrapperspb.Bool(byFront), Headers: []*routev3.HeaderMatcher{exactly(":path", "/.pentad/ready")}}
+	path := matching(":path", `/\.pentad/ready/?(\?.*)?`) // otherwise a service would answer these spellings, also during a drain
+	return &healthv3.HealthCheck{PassThroughMode: wrapperspb.Bool(byFront), Headers: []*routev3.HeaderMatcher{path}}
 }
 
 //go:embed gatewayretry.lua

@@ -98,6 +98,7 @@ func (v View) headerMatcher(m v1alpha1.ValueMatch) *routev3.HeaderMatcher {
 	case value == nil:
 		return presence(m.Name, true)
 	case v.Class != ClassGRPC:
+		value.IgnoreCase = m.Regex == "" && strings.EqualFold(m.Name, "upgrade") // RFC 9110, section 7.8
 		return &routev3.HeaderMatcher{Name: m.Name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
 	case m.Exact != "":
 		return exactMatch(m.Name, m.Exact)

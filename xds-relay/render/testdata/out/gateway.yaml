@@ -390,7 +390,8 @@ resources:
             headers:
             - name: :path
               string_match:
-                exact: /.pentad/ready
+                safe_regex:
+                  regex: /\.pentad/ready/?(\?.*)?
             pass_through_mode: true
         - name: pentad.spelling
           typed_config:

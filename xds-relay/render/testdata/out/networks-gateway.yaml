@@ -334,7 +334,8 @@ resources:
             headers:
             - name: :path
               string_match:
-                exact: /.pentad/ready
+                safe_regex:
+                  regex: /\.pentad/ready/?(\?.*)?
             pass_through_mode: false
         - disabled: true
           name: pentad.rate
