@@ -60,6 +60,9 @@ func writeOutages(out io.Writer, found answers.Outages, now time.Time) {
 	writeOutageGroup(out, "USERS CAN'T WRITE", down, now)
 	writeOutageGroup(out, "UNKNOWN whether users can write", unknown, now)
 	writeOutageGroup(out, "SERVICES IN TROUBLE", services, now)
+	if len(found.Vacant) > 0 {
+		plain.Line(out, "services without any instance: %s", plain.Few(found.Vacant, shownOutages))
+	}
 }
 
 // evidenceOf says what the absence of outages rests on.
@@ -71,9 +74,15 @@ func evidenceOf(found answers.Outages) string {
 	if found.Stores > 0 {
 		parts = append(parts, "all primaries answer")
 	}
-	if found.Services == 0 {
+	switch {
+	case found.Services == 0:
 		parts = append(parts, "no cluster exports a service")
-	} else if parts = append(parts, "all services have ready instances"); found.CallsUnknown != "" {
+	case len(found.Vacant) == 0:
+		parts = append(parts, "all services have ready instances")
+	default:
+		parts = append(parts, "all deployed services have ready instances")
+	}
+	if found.Services > 0 && found.CallsUnknown != "" {
 		return " is known: " + strings.Join(parts, ", ") + "; whether calls fail is unknown, because " + found.CallsUnknown
 	}
 	return ": " + strings.Join(parts, ", ")

@@ -33,6 +33,7 @@ func TestTheStatusBeginsWithTheUsersWhoCantWrite(t *testing.T) {
 		"a lost region":     {[]page{of(candidate, &answers.Outages{}), of(deposed, &answers.Outages{}), of(follower, lost)}, named},
 		"calls confirm it":  {[]page{of(follower, confirmed)}, "calls fail, and store db: silent\n  => look\n"},
 		"all is well":       {[]page{of(follower, &answers.Outages{Unitizations: 1, Services: 2})}, "users: no outage: all shards are open, all services have ready instances\n"},
+		"a vacant service":  {[]page{of(follower, &answers.Outages{Services: 2, Vacant: []string{"new"}})}, "\nservices without any instance: new\n"},
 		"no reports":        {[]page{of(follower, &answers.Outages{Services: 2, CallsUnknown: "X"})}, "whether calls fail is unknown, because X\n"},
 		"it can't tell":     {[]page{of(candidate, &answers.Outages{Unknown: "X"})}, "users: UNKNOWN, because server a can't tell: X\n"},
 		"a released server": {[]page{of(follower, nil)}, "users: UNKNOWN, because server a is of an earlier version, which doesn't look for outages\n"},

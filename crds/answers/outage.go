@@ -14,6 +14,9 @@ type Outages struct {
 	Unitizations int `json:"unitizations"`
 	Stores       int `json:"stores"`
 	Services     int `json:"services"`
+	// Vacant names the services without units in which the server has seen no instance for an hour, or never. List has them only if callers
+	// report failures.
+	Vacant []string `json:"vacant,omitempty"`
 	// CallsUnknown says why the reports of callers are incomplete. List may then lack failing calls.
 	CallsUnknown string `json:"callsUnknown,omitempty"`
 	// List has the outages of Unitizations first, then those of Stores, then those of services.

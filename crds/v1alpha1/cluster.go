@@ -88,7 +88,7 @@ type ClusterStatus struct {
 	// conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first
 	// failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first
 	// published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks.
-	// It has AddressesUnique after its pod ranges first overlapped those of another cluster.
+	// It has AddressesUnique after its pod ranges first overlapped those of another cluster, and Served after its relays first had a problem.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -130,7 +130,7 @@ type ServicePolicyStatus struct {
 	// observedGeneration is the generation that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions has Ready. It also has Reachable, Supported and TimeoutsFit, each from the time at which it was first False.
+	// conditions has Ready. It also has Reachable, Served, Supported and TimeoutsFit, each from the time at which it was first False.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

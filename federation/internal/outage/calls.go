@@ -60,11 +60,15 @@ func (f *finder) ofUnitCalls(u *v1alpha1.Unitization, unit string, share float64
 	return nil
 }
 
-// ofServices returns the services whose callers or relays report failures, and then the others that have no ready instance.
-func (f *finder) ofServices() []answers.Outage {
+// ofServices returns the services whose callers or relays report failures, and then those without a ready instance, unless they are
+// in the sorted list vacant.
+func (f *finder) ofServices(vacant []string) []answers.Outage {
 	var failing, empty []answers.Outage
 	for name, presence := range f.Services {
 		if presence.Cells != nil || presence.Unserved == "" && slices.ContainsFunc(presence.Clusters, f.heard) {
+			continue
+		}
+		if _, settled := slices.BinarySearch(vacant, name); settled {
 			continue
 		}
 		o := &answers.Outage{Reason: answers.OutageNoInstance, Message: cmp.Or(presence.Unserved, "no instance is ready in any cluster")}

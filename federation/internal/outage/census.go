@@ -24,6 +24,8 @@ type Presence struct {
 	Cells map[string][]string
 	// Unserved says which callers a policy leads to no ready instance.
 	Unserved string
+	// Vacant says that no cluster lists an instance in any state, and that none is withdrawn.
+	Vacant bool
 }
 
 // Census keeps the Presence of all services. It decodes the endpoints of a service only after they have changed. The zero value is ready to
@@ -116,7 +118,7 @@ func (c *Census) read(feeds *feed.Set, names []string, callers []tiers.From) {
 		if !ok || len(s.Ports) == 0 {
 			continue
 		}
-		var p Presence
+		p := Presence{Vacant: !slices.ContainsFunc(s.Clusters, func(c catalog.ClusterEndpoints) bool { return c.Expired || len(c.Slices) > 0 })}
 		switch {
 		case s.Units != nil:
 			p.Cells = map[string][]string{}

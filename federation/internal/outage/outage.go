@@ -51,7 +51,8 @@ type Facts struct {
 type Watcher struct {
 	since map[subject]time.Time
 	// stopped has, by unit, the last time at which a known cause stopped its writes.
-	stopped map[string]time.Time
+	stopped   map[string]time.Time
+	vacancies vacancies
 }
 
 type subject struct{ kind, name, unit string }
@@ -73,9 +74,10 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 	if w.since == nil {
 		w.since = recorded(facts.Declared)
 	}
+	found.Vacant = w.vacancies.settled(f.Services, f.Now)
 	ofStores := f.ofStores()
 	since := map[subject]time.Time{}
-	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices())
+	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant))
 	w.doubtOldFailures(all, f.Now)
 	for _, o := range all {
 		key := subject{o.Kind, o.Name, o.Unit}

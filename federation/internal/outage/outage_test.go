@@ -96,6 +96,23 @@ func TestAServerThatHasJustBegunToListenSaysUnknown(t *testing.T) {
 	}
 }
 
+func TestAServiceWithoutAnyInstanceIsAnOutageOnlyAfterItsLoss(t *testing.T) {
+	e, w := newEstate(), Watcher{}
+	for _, step := range []struct {
+		at              time.Duration
+		catalog         Presence
+		outages, vacant int
+	}{
+		{0, Presence{Vacant: true}, 0, 1}, {time.Second, Presence{Clusters: []string{"a1"}}, 0, 0}, {time.Minute, Presence{Vacant: true}, 1, 0},
+		{missedFor, Presence{Vacant: true}, 1, 0}, {2 * missedFor, Presence{Vacant: true}, 0, 1},
+	} {
+		e.facts.Now, e.facts.Services = start.Add(step.at), map[string]Presence{"orders": e.facts.Services["orders"], "catalog": step.catalog}
+		if found := w.Look(e.facts); len(found.List) != step.outages || len(found.Vacant) != step.vacant {
+			t.Errorf("%+v: got %+v", step, found)
+		}
+	}
+}
+
 func TestOneFailedCallIsNoOutage(t *testing.T) {
 	e, w := newEstate(), Watcher{}
 	for s := range 20 {
