@@ -20,10 +20,11 @@ const cellPrefix = "cell/"
 
 // permits is the relay's hop: it gets a permit from a server, and gives permits to the guards of its cluster.
 type permits struct {
-	hop    *permit.Hop
-	client *stream.Client
-	server *stream.Server
-	stores *storePermits
+	hop     *permit.Hop
+	client  *stream.Client
+	server  *stream.Server
+	stores  *storePermits
+	guarded guardedCells
 	// reported is the last revision that was reported to the servers as the one in the resources. held is the revision of the permit.
 	reported atomic.Uint64
 	held     atomic.Uint64
@@ -38,7 +39,11 @@ func (p *permits) Open(ctx context.Context, open *permitpb.Open) (permit.Lease, 
 	if open.GetHolder() == permitpb.Holder_HOLDER_STORE {
 		return p.stores.Open(ctx, open)
 	}
-	return p.hop.Open(ctx, open)
+	lease, err := p.hop.Open(ctx, open)
+	if err != nil {
+		return nil, err
+	}
+	return guardLease{lease, &p.guarded, open.GetCells()}, nil
 }
 
 // Granted implements permit.Holder.

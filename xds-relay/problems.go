@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -34,7 +35,7 @@ func newProblemsGauge() *prometheus.GaugeVec {
 	return gauge
 }
 
-// reportProblems writes the relay's problems to its log, its metrics and the servers until ctx ends.
+// reportProblems writes the relay's problems to its log, its metrics and the servers until ctx ends. It also tells the servers where guards run.
 func (r *Relay) reportProblems(ctx context.Context) error {
 	ticker := beat.Every(problemsInterval)
 	defer ticker.Stop()
@@ -58,7 +59,7 @@ func (r *Relay) reportProblems(ctx context.Context) error {
 		worst := all[:min(len(all), load.MaxProblems)]
 		logChanges(r.log, logged, worst, all)
 		logged = worst
-		if err := r.loads.writer.SetProblems(all); err != nil {
+		if err := errors.Join(r.loads.writer.SetProblems(all), r.loads.writer.SetGuarded(r.permits.guarded.list())); err != nil {
 			r.log.Error("can't write the relay's problems into the load feed, so the servers keep older ones", "error", err)
 		}
 	}

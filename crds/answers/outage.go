@@ -62,6 +62,8 @@ const (
 	OutageNoInstance = "NoReadyInstance"
 	// OutageNoRelay means that the server hears no relay in the center of an active cell.
 	OutageNoRelay = "NoRelay"
+	// OutageNoGuard means that no guard of an active cell asks for permits.
+	OutageNoGuard = "NoGuard"
 	// OutagePrimary means that the primary is down or closed, or that its state is unknown.
 	OutagePrimary = "PrimaryFails"
 	// OutageStandbys means that a Synchronous store has too few standbys to acknowledge a commit.

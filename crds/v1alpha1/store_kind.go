@@ -72,6 +72,7 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 			return string(s.Spec.Replication)
 		}},
 		{"Switchover", "The one that moves the store now.", func(s *Store) any { return orUnset(s.Status.Switchover) }},
+		writableColumn(func(s *Store) []metav1.Condition { return s.Status.Conditions }),
 	},
 	Wide: []column[*Store]{
 		{"Members", "The centers of the members, the declared primary first.", func(s *Store) any { return members(s) }},

@@ -44,6 +44,7 @@ var unitizationKind = &description[*Unitization, UnitizationSpec, UnitizationSta
 		}},
 		{"Frozen", "The shards that take reads only now.", func(u *Unitization) any { return frozen(u.Status.Ranges) }},
 		{"Switchover", "The one that moves shards now.", func(u *Unitization) any { return movers(u.Status.Ranges) }},
+		writableColumn(func(u *Unitization) []metav1.Condition { return u.Status.Conditions }),
 	},
 	Wide: []column[*Unitization]{
 		{"Isolation", "What units do when their permits end.", func(u *Unitization) any { return string(u.Spec.Isolation) }},

@@ -23,3 +23,16 @@ func ifWritable(conditions []metav1.Condition, owned readiness) readiness {
 	}
 	return owned
 }
+
+// writableColumn shows ConditionWritable: True, or the reason why not.
+func writableColumn[O Object](conditions func(O) []metav1.Condition) column[O] {
+	return column[O]{"Writable", "True if reports show that writes can succeed, or else the reason.", func(o O) any {
+		switch c := meta.FindStatusCondition(conditions(o), ConditionWritable); {
+		case c == nil:
+			return string(metav1.ConditionUnknown)
+		case c.Status != metav1.ConditionTrue:
+			return "False," + c.Reason
+		}
+		return string(metav1.ConditionTrue)
+	}}
+}

@@ -231,8 +231,8 @@ func TestKubectlAndUnits(t *testing.T) {
 	k.run("apply -f places.yaml -f stores.yaml -f users.yaml", 0, "store.pentad.dev/orders-rz01 created",
 		"unitization.pentad.dev/users created")
 	k.run("api-resources --api-group pentad.dev", 0, "stores st", "unitizations uz", "switchovers so")
-	k.run("get st orders-rz01", 0, "NAME PRIMARY STATE TOKEN REPLICATION SWITCHOVER AGE", "orders-rz01 hz-a Open")
-	k.run("get uz", 0, "NAME SHARDS EPOCH UNITS FROZEN SWITCHOVER AGE", "users 100", "rz01,rz02,rz03,rz04 <none> <none>")
+	k.run("get st orders-rz01", 0, "NAME PRIMARY STATE TOKEN REPLICATION SWITCHOVER WRITABLE AGE", "orders-rz01 hz-a Open")
+	k.run("get uz", 0, "NAME SHARDS EPOCH UNITS FROZEN SWITCHOVER WRITABLE AGE", "users 100", "rz01,rz02,rz03,rz04 <none> <none> Unknown")
 	k.run("get st --field-selector status.primary=sh-a -o name", 0, "store.pentad.dev/orders-rz03")
 	k.run("apply -f evacuate-hangzhou.yaml", 0, "created")
 	k.run("get so", 0, "NAME MODE PHASE MOVES PLAN MESSAGE AGE",

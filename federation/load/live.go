@@ -11,13 +11,14 @@ type Live struct {
 	// Troubled has all rates of the services with calls that failed, were shed or were dropped. It leaves out relays that are stale.
 	// Dropped counts only planned drops.
 	Troubled map[Key]Rate
+	Guarded  Guarded
 }
 
 // Live returns the summary. Unlike All, it copies nothing of services whose calls succeed.
 func (r *Reader) Live() Live {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	live := Live{Why: r.unknown(), Relays: map[string]time.Duration{}, Troubled: map[Key]Rate{}}
+	live := Live{Why: r.unknown(), Guarded: r.guarded(), Relays: map[string]time.Duration{}, Troubled: map[Key]Rate{}}
 	stale := map[*relaySums]bool{}
 	for id, relay := range r.sums.relays {
 		silence := r.silence(id)

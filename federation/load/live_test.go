@@ -1,8 +1,10 @@
 package load
 
 import (
+	"errors"
 	"maps"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/federation/feed"
 )
@@ -16,5 +18,16 @@ func TestLiveHasOnlyTroubledServicesAndCountsEachCallOnce(t *testing.T) {
 	want := map[Key]Rate{{Service: "orders", From: "a", Center: "b"}: {Succeeded: 6}, {Service: "orders", From: "a"}: {Dropped: 1, Failed: 3}}
 	if got := r.Live(); !maps.Equal(got.Troubled, want) || len(got.Relays) != 1 {
 		t.Errorf("got %+v, want %+v and one center", got, want)
+	}
+}
+
+func TestACellLacksGuardsOnlyIfEveryRelaySaysSo(t *testing.T) {
+	set := must(feed.OpenSet("", feed.Options{}))
+	r, one, other := NewReader(set), NewWriter(set.Log(FeedID("vm/one", 1)), time.Second), NewWriter(set.Log(FeedID("vm/other", 1)), time.Second)
+	if err := errors.Join(one.Write(Status{Center: "a"}), other.Write(Status{Center: "a"}), one.SetGuarded([]string{"u.a"})); err != nil || r.Live().Guarded.Lacks("v.a") {
+		t.Errorf("with a relay that doesn't say: got %v, %v", r.Live().Guarded, err)
+	}
+	if err := other.SetGuarded(nil); err != nil || r.Live().Guarded.Lacks("u.a") || !r.Live().Guarded.Lacks("v.a") {
+		t.Errorf("got %v, %v, want only u.a", r.Live().Guarded, err)
 	}
 }

@@ -30,18 +30,21 @@ type Problem struct {
 }
 
 // SetProblems replaces the problems in the feed. Put the worst first, because those after MaxProblems are only counted.
-func (w *Writer) SetProblems(all []Problem) error {
-	value, err := json.Marshal(bounded(all))
+func (w *Writer) SetProblems(all []Problem) error { return w.setJSON(kindProblems, bounded(all)) }
+
+// setJSON replaces the only record of a kind.
+func (w *Writer) setJSON(kind string, content any) error {
+	value, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
 	w.writing.Lock()
 	defer w.writing.Unlock()
-	w.records[[2]string{kindProblems, kindProblems}] = value
+	w.records[[2]string{kind, kind}] = value
 	if at := w.log.Position(); at.IsZero() || at.Before(w.log.Highest()) {
 		return nil // the next Write begins the feed
 	}
-	_, err = w.log.Commit(feed.Change{Kind: kindProblems, Key: kindProblems, Value: value})
+	_, err = w.log.Commit(feed.Change{Kind: kind, Key: kind, Value: value})
 	return err
 }
 

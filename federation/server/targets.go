@@ -54,7 +54,7 @@ func (s *Core) explainTargets(ctx context.Context, plan []v1alpha1.PlannedMove) 
 	}
 	hearings := s.askHearings(ctx)
 	cells, declared := s.targets.Look(), s.machine.View().Lookup()
-	reports := targets.Reports{Load: s.loads.Service, Pauses: cells.Pauses(), Relayless: s.relayless(declared)}
+	reports := targets.Reports{Load: s.loads.Service, Pauses: cells.Pauses(), Relayless: s.relayless(declared), Guarded: s.loads.Live().Guarded}
 	var up time.Duration
 	for _, h := range hearings {
 		up = max(up, time.Duration(h.GetUpMs())*time.Millisecond)

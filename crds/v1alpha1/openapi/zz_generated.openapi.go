@@ -4824,7 +4824,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterStatus(ref common.ReferenceCal
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks. It has AddressesUnique after its pod ranges first overlapped those of another cluster.",
+							Description: "conditions has Ready. It also has Connected after the cluster's agent was first heard, SourcesRead after the agent first failed to read a source, Expired after the cluster's endpoints were first withdrawn, PublishesAllowed after the cluster first published something that spec.allow doesn't allow, and ReachedByAll after there were clusters in other networks. It has AddressesUnique after its pod ranges first overlapped those of another cluster, and Served after its relays first had a problem.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7656,7 +7656,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicyStatus(ref common.Refere
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions has Ready. It also has Reachable, Supported and TimeoutsFit, each from the time at which it was first False.",
+							Description: "conditions has Ready. It also has Reachable, Served, Supported and TimeoutsFit, each from the time at which it was first False.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

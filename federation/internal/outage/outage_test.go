@@ -61,6 +61,7 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 			e.db.Status.Primary = "b1"
 			e.fail("orders", "one", "a1", 100)
 		}, one + " CallsFail; service orders, shards 0-3,9 (unit one) CallsFail", "the primary of store db is in b1"},
+		"a guard hangs":    {func(e *estate) { e.facts.Load.Guarded = map[string]bool{"one.a1": true} }, two + " NoGuard?", "sidecars of two.b1"},
 		"a few calls fail": {func(e *estate) { e.fail("catalog", "", "a1", 10) }, "", ""},
 		"the calls of one center fail": {func(e *estate) {
 			e.fail("catalog", "", "a1", 0)

@@ -140,7 +140,7 @@ func (f *finder) ofRange(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 	for _, cell := range r.Cells {
 		centers = append(centers, strings.TrimPrefix(cell, r.Unit+"."))
 	}
-	causes := []*answers.Outage{f.lost(centers), ofUnitStore(u, r.Unit, ofStores), f.ofCells(u, r), f.ofRelays(u, centers)}
+	causes := []*answers.Outage{f.lost(centers), ofUnitStore(u, r.Unit, ofStores), f.ofCells(u, r), f.ofRelays(u, centers), f.ofGuards(u, r)}
 	for _, service := range u.Spec.Services {
 		causes = append(causes, f.unserved(service.Name))
 	}
@@ -207,6 +207,22 @@ func (f *finder) ofCells(u *v1alpha1.Unitization, r v1alpha1.OwnedRange) *answer
 		}
 	case len(silent) > 0:
 		return f.silent(silent)
+	}
+	return nil
+}
+
+// ofGuards returns an outage if callers may choose a cell in which no guard runs. Health checks are reads, which need no guard.
+func (f *finder) ofGuards(u *v1alpha1.Unitization, r v1alpha1.OwnedRange) *answers.Outage {
+	for _, cell := range r.Cells {
+		called := func(s v1alpha1.ServiceBinding) bool {
+			return slices.ContainsFunc(f.Services[s.Name].Cells[cell], f.heard)
+		}
+		if u.Spec.Guard && f.Load.Guarded.Lacks(cell) && slices.ContainsFunc(u.Spec.Services, called) {
+			return &answers.Outage{
+				Reason: answers.OutageNoGuard, Unknown: true, Message: "no guard of cell " + cell + " asks for permits",
+				Remedy: "check the sidecars of " + cell + ", and their way to the relays",
+			}
+		}
 	}
 	return nil
 }

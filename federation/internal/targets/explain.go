@@ -27,6 +27,8 @@ type Reports struct {
 	Networks []string
 	// Relayless has, for each Unitization with guards, the centers in which no relay is heard.
 	Relayless map[string][]string
+	// Guarded counts only for the Unitizations in Relayless.
+	Guarded load.Guarded
 }
 
 // Explain returns the state of each target of a plan, the worst first.
@@ -54,6 +56,8 @@ func (c Cells) Explain(plan []v1alpha1.PlannedMove, r Reports) (all []answers.Ta
 			}
 			if center := state.of.Center; slices.Contains(r.Relayless[name], center) {
 				row.warn("no relay is heard in center %s, and guards that reach no other one refuse writes: start the relays there", center)
+			} else if _, guards := r.Relayless[name]; guards && r.Guarded.Lacks(t.Cell) {
+				row.warn("no guard of the cell asks for permits, so its writes would be refused: check its sidecars, and their way to the relays")
 			}
 			row.checkPause(time.Duration(r.Pauses[t.Key()])*time.Millisecond, r.Watched)
 			c.checkReach(row, inherited[name][t.Cell], r.Networks)

@@ -180,3 +180,13 @@ func TestATargetWhoseGuardsHaveNoRelayIsNotGreen(t *testing.T) {
 		}
 	}
 }
+
+func TestATargetWithoutARunningGuardIsNotGreen(t *testing.T) {
+	cells, r := look(Cells{}, 1, orders(t, "r", "r", "r")), reports()
+	r.Relayless, r.Guarded = map[string][]string{"users": nil}, load.Guarded{"u.c": true}
+	for cell, want := range map[string]string{"u.b": answers.Yellow, "u.c": answers.Green} {
+		if got := cells.Explain(move(10, "u.a", cell), r)[0]; got.Light != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}
