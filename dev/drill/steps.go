@@ -10,7 +10,7 @@ import (
 	"pentad.dev/pentad/dev/sample/record"
 )
 
-// The durations of the steps. A drill takes about three minutes.
+// The durations of the steps. A drill takes about two minutes.
 const (
 	steadyFor = 10 * time.Second
 	// settlesIn is how long after the start an agent may still think that its instances are down. It started before them, and pauses

@@ -8,9 +8,9 @@ type Live struct {
 	Why string
 	// Relays has, for each center with relays, the time since one of them was last heard.
 	Relays map[string]time.Duration
-	// Troubled has all rates of the services with calls that failed, were shed or were dropped. It leaves out relays that are stale.
-	// Dropped counts only planned drops.
-	Troubled map[Key]Rate
+	// Troubled has the calls in the last report of each relay that isn't stale, for the services of which some failed, were shed or were
+	// dropped. Rates would show a change one interval later. Dropped counts only planned drops.
+	Troubled map[Key]Counts
 	Guarded  Guarded
 }
 
@@ -18,7 +18,7 @@ type Live struct {
 func (r *Reader) Live() Live {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	live := Live{Why: r.unknown(), Guarded: r.guarded(), Relays: map[string]time.Duration{}, Troubled: map[Key]Rate{}}
+	live := Live{Why: r.unknown(), Guarded: r.guarded(), Relays: map[string]time.Duration{}, Troubled: map[Key]Counts{}}
 	stale := map[*relaySums]bool{}
 	for id, relay := range r.sums.relays {
 		silence := r.silence(id)
@@ -31,13 +31,13 @@ func (r *Reader) Live() Live {
 		if !service.troubled() {
 			continue
 		}
-		for relay, latest := range service.latest {
-			for to, row := range latest.rows {
+		for relay, recent := range service.recent {
+			for to, c := range recent {
 				if to.Center == "" { // a drop that no shift planned is also counted as failed
-					row.rate.Dropped = above(row.rate.Dropped, row.rate.Failed)
+					c.Dropped = above(c.Dropped, c.Failed)
 				}
 				if key := (Key{name, relay.status.Center, to.Center, to.Unit}); !stale[relay] {
-					live.Troubled[key] = live.Troubled[key].Add(row.rate)
+					live.Troubled[key] = live.Troubled[key].Add(c)
 				}
 			}
 		}
@@ -46,12 +46,27 @@ func (r *Reader) Live() Live {
 }
 
 func (s *serviceSums) troubled() bool {
-	for _, latest := range s.latest {
-		for _, row := range latest.rows {
-			if row.rate.Failed+row.rate.Shed+row.rate.Dropped > 0 {
+	for _, recent := range s.recent {
+		for _, c := range recent {
+			if c.Failed+c.Shed+c.Dropped > 0 {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// noteRecent stores the calls that a relay's new record adds. A report may just miss a record, so the earlier calls stay while there are no
+// new ones and the rates still have some.
+func (s *serviceSums) noteRecent(r *relaySums, added map[Target]Counts, now calls) {
+	if len(added) > 0 {
+		s.recent[r] = added
+		return
+	}
+	for _, row := range now.rows {
+		if row.rate != (Rate{}) {
+			return
+		}
+	}
+	delete(s.recent, r)
 }

@@ -9,15 +9,24 @@ import (
 	"pentad.dev/pentad/federation/feed"
 )
 
-func TestLiveHasOnlyTroubledServicesAndCountsEachCallOnce(t *testing.T) {
-	r := NewReader(must(feed.OpenSet("", feed.Options{})))
-	r.sums.apply(FeedID("vm/one", 1), batchOf(Status{Center: "a"}, map[string]calls{
-		"catalog": {rows: map[Target]row{{Center: "b"}: {rate: Rate{Succeeded: 9}}}},
-		"orders":  {rows: map[Target]row{{Center: "b"}: {rate: Rate{Succeeded: 6}}, {}: {rate: Rate{Dropped: 4, Failed: 3}}}},
-	}, true))
-	want := map[Key]Rate{{Service: "orders", From: "a", Center: "b"}: {Succeeded: 6}, {Service: "orders", From: "a"}: {Dropped: 1, Failed: 3}}
-	if got := r.Live(); !maps.Equal(got.Troubled, want) || len(got.Relays) != 1 {
-		t.Errorf("got %+v, want %+v and one center", got, want)
+func TestLiveHasTheLastReportOfTroubledServices(t *testing.T) {
+	r, busy := NewReader(must(feed.OpenSet("", feed.Options{}))), Rate{Issued: 1}
+	troubled := map[Key]Counts{{Service: "orders", From: "a", Center: "b"}: {Succeeded: 6}, {Service: "orders", From: "a"}: {Dropped: 1, Failed: 3}}
+	for _, step := range []struct {
+		name      string
+		good, bad uint64
+		rate      Rate
+		want      map[Key]Counts
+	}{
+		{"the first record may be old", 1, 1, busy, nil}, {"calls fail", 2, 2, busy, troubled}, {"a report is late", 2, 2, busy, troubled},
+		{"calls succeed", 3, 2, busy, nil}, {"they fail again", 4, 3, busy, troubled}, {"nobody calls", 4, 3, Rate{}, nil},
+	} {
+		r.sums.apply(FeedID("vm/one", 1), batchOf(Status{Center: "a"}, map[string]calls{"orders": {rows: map[Target]row{
+			{Center: "b"}: {totals: Counts{Succeeded: 6 * step.good}, rate: step.rate}, {}: {totals: Counts{Dropped: 4 * step.bad, Failed: 3 * step.bad}},
+		}}}, true))
+		if got := r.Live(); !maps.Equal(got.Troubled, step.want) || len(got.Relays) != 1 {
+			t.Errorf("%s: got %+v, want %+v and one center", step.name, got, step.want)
+		}
 	}
 }
 

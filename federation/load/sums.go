@@ -41,6 +41,8 @@ type relaySums struct {
 
 type serviceSums struct {
 	latest map[*relaySums]calls
+	// recent has the calls that the latest records have added.
+	recent map[*relaySums]map[Target]Counts
 	totals map[totalKey]Counts
 	// overflow is true if calls were not counted, because the server has too many totals.
 	overflow bool
@@ -116,7 +118,7 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 	}
 	service := s.services[name]
 	if service == nil {
-		service = &serviceSums{latest: map[*relaySums]calls{}, totals: map[totalKey]Counts{}}
+		service = &serviceSums{latest: map[*relaySums]calls{}, recent: map[*relaySums]map[Target]Counts{}, totals: map[totalKey]Counts{}}
 		s.services[name] = service
 	}
 	before := service.latest[r]
@@ -124,6 +126,7 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 		return
 	}
 	service.latest[r], r.services[name], service.overflow = now, true, false
+	added := map[Target]Counts{}
 	for to, row := range now.rows {
 		key := totalKey{r.status.Center, to}
 		total, exists := service.totals[key]
@@ -137,11 +140,12 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 		if was, ok := before.rows[to]; ok && was.since == row.since {
 			row.totals = row.totals.Sub(was.totals)
 		}
-		if add {
-			total = total.Add(row.totals)
+		if add && row.totals != (Counts{}) {
+			total, added[to] = total.Add(row.totals), row.totals
 		}
 		service.totals[key] = total
 	}
+	service.noteRecent(r, added, now)
 }
 
 // dropUnused makes room for totals. It drops the services that no relay mentions.
@@ -160,6 +164,7 @@ func (s *sums) forget(r *relaySums, name string) {
 	}
 	delete(r.services, name)
 	service := s.services[name]
+	delete(service.recent, r)
 	if delete(service.latest, r); len(service.latest) == 0 {
 		s.unused[name] = true
 	}

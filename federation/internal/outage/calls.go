@@ -16,32 +16,32 @@ const (
 	many = 0.25
 	// nearlyAll is the share from which failures alone make a Unitization not Ready.
 	nearlyAll = 0.9
-	// leastFailures, a second, keeps a single call from counting when reports cover a long time.
-	leastFailures = 0.2
+	// leastFailures keeps a single call from counting.
+	leastFailures = 2
 )
 
 // target is a service, or its part in one unit.
 type target struct{ service, unit string }
 
-func byTarget(rates map[load.Key]load.Rate) map[target]map[string]load.Rate {
-	all := map[target]map[string]load.Rate{}
-	for key, rate := range rates {
+func byTarget(reported map[load.Key]load.Counts) map[target]map[string]load.Counts {
+	all := map[target]map[string]load.Counts{}
+	for key, counts := range reported {
 		to := target{key.Service, key.Unit}
 		if all[to] == nil {
-			all[to] = map[string]load.Rate{}
+			all[to] = map[string]load.Counts{}
 		}
-		all[to][key.From] = all[to][key.From].Add(rate)
+		all[to][key.From] = all[to][key.From].Add(counts)
 	}
 	return all
 }
 
 // failedShare returns the share of the ended calls that their callers saw fail.
-func failedShare(r load.Rate) float64 {
+func failedShare(r load.Counts) float64 {
 	failed := r.Failed + r.Shed + r.Dropped
 	if failed < leastFailures {
 		return 0
 	}
-	return failed / (failed + r.Succeeded)
+	return float64(failed) / float64(failed+r.Succeeded)
 }
 
 func showService(name string) string { return "see `pentad service show " + name + "`" }
@@ -49,9 +49,9 @@ func showService(name string) string { return "see `pentad service show " + name
 // ofUnitCalls returns an outage if at least a share of all calls of a service in a unit fails.
 func (f *finder) ofUnitCalls(u *v1alpha1.Unitization, unit string, share float64) *answers.Outage {
 	for _, service := range u.Spec.Services {
-		var sum load.Rate
-		for _, rate := range f.calls[target{service.Name, unit}] {
-			sum = sum.Add(rate)
+		var sum load.Counts
+		for _, counts := range f.calls[target{service.Name, unit}] {
+			sum = sum.Add(counts)
 		}
 		if failedShare(sum) >= share {
 			return &answers.Outage{Reason: answers.OutageCalls, Message: "the calls of " + service.Name + " fail", Remedy: showService(service.Name)}
@@ -110,12 +110,12 @@ func (f *finder) unserved(service string) *answers.Outage {
 }
 
 // failures describes the calls of the centers that see many failures. It is empty if there are none.
-func failures(callers map[string]load.Rate) string {
+func failures(callers map[string]load.Counts) string {
 	var centers []string
-	var sum load.Rate
-	for center, rate := range callers {
-		if failedShare(rate) >= many {
-			centers, sum = append(centers, center), sum.Add(rate)
+	var sum load.Counts
+	for center, counts := range callers {
+		if failedShare(counts) >= many {
+			centers, sum = append(centers, center), sum.Add(counts)
 		}
 	}
 	if len(centers) == 0 {

@@ -70,7 +70,7 @@ func newEstate() *estate {
 	}
 	e.facts = Facts{
 		Declared: e, Now: start, Up: time.Hour, Silence: map[string]time.Duration{}, Stores: []stores.Evidence{{Store: e.db}}, Drivers: map[string]string{"db": ""},
-		Load: load.Live{Relays: map[string]time.Duration{}, Troubled: map[load.Key]load.Rate{}},
+		Load: load.Live{Relays: map[string]time.Duration{}, Troubled: map[load.Key]load.Counts{}},
 		Services: map[string]Presence{
 			"orders":  {Clusters: []string{"a1", "b1"}, Cells: map[string][]string{"one.a1": {"a1"}, "two.b1": {"b1"}}},
 			"catalog": {Clusters: []string{"a1", "b1"}},
@@ -91,7 +91,7 @@ func (e *estate) freeze(d time.Duration, centers ...string) {
 	}
 }
 
-// fail lets some of 100 calls a second fail.
-func (e *estate) fail(service, unit, from string, failed float64) {
-	e.facts.Load.Troubled[load.Key{Service: service, From: from, Unit: unit}] = load.Rate{Failed: failed, Succeeded: 100 - failed}
+// fail lets some of 100 calls fail.
+func (e *estate) fail(service, unit, from string, failed uint64) {
+	e.facts.Load.Troubled[load.Key{Service: service, From: from, Unit: unit}] = load.Counts{Failed: failed, Succeeded: 100 - failed}
 }

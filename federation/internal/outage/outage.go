@@ -23,10 +23,8 @@ const (
 	lostAfter = 10 * time.Second
 	// electedWithin is how long a server may know no leader before it distrusts its own state.
 	electedWithin = 3 * time.Second
-	// failingFor is how long calls must fail. One failed call stays in a rate for three reports.
-	failingFor = 4 * time.Second
-	// reportedFor is how long rates may include the failures of an outage that has ended, with the default interval of reports.
-	reportedFor = 20 * time.Second
+	// reportedFor is how long reports may include the failures of an outage that has ended, with the default interval of reports.
+	reportedFor = 15 * time.Second
 )
 
 // Facts is what a server knows at one time.
@@ -83,10 +81,8 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 		key := subject{o.Kind, o.Name, o.Unit}
 		o.Since = earliest(f.Now, o.Since, w.since[key], w.since[subject{o.Kind, o.Name, ""}])
 		since[key] = earliest(o.Since, since[key])
-		if o.Reason != answers.OutageCalls || f.Now.Sub(o.Since) >= failingFor {
-			o.Since = o.Since.UTC().Truncate(time.Second)
-			found.List = append(found.List, o)
-		}
+		o.Since = o.Since.UTC().Truncate(time.Second)
+		found.List = append(found.List, o)
 	}
 	w.since = since
 	return found

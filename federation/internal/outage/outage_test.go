@@ -10,6 +10,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/conditions"
+	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/survey"
 )
 
@@ -61,8 +62,9 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 			e.db.Status.Primary = "b1"
 			e.fail("orders", "one", "a1", 100)
 		}, one + " CallsFail; service orders, shards 0-3,9 (unit one) CallsFail", "the primary of store db is in b1"},
-		"a guard hangs":    {func(e *estate) { e.facts.Load.Guarded = map[string]bool{"one.a1": true} }, two + " NoGuard?", "sidecars of two.b1"},
-		"a few calls fail": {func(e *estate) { e.fail("catalog", "", "a1", 10) }, "", ""},
+		"a guard hangs":       {func(e *estate) { e.facts.Load.Guarded = map[string]bool{"one.a1": true} }, two + " NoGuard?", "sidecars of two.b1"},
+		"the only call fails": {func(e *estate) { e.facts.Load.Troubled[load.Key{Service: "catalog"}] = load.Counts{Failed: 1} }, "", ""},
+		"a few calls fail":    {func(e *estate) { e.fail("catalog", "", "a1", 10) }, "", ""},
 		"the calls of one center fail": {func(e *estate) {
 			e.fail("catalog", "", "a1", 0)
 			e.fail("catalog", "", "b1", 40)
@@ -75,8 +77,6 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 	} {
 		e, w := newEstate(), Watcher{}
 		c.change(e)
-		w.Look(e.facts)
-		e.facts.Now = start.Add(failingFor)
 		found := w.Look(e.facts).List
 		var got []string
 		for _, o := range found {
@@ -110,19 +110,6 @@ func TestAServiceWithoutAnyInstanceIsAnOutageOnlyAfterItsLoss(t *testing.T) {
 		e.facts.Now, e.facts.Services = start.Add(step.at), map[string]Presence{"orders": e.facts.Services["orders"], "catalog": step.catalog}
 		if found := w.Look(e.facts); len(found.List) != step.outages || len(found.Vacant) != step.vacant {
 			t.Errorf("%+v: got %+v", step, found)
-		}
-	}
-}
-
-func TestOneFailedCallIsNoOutage(t *testing.T) {
-	e, w := newEstate(), Watcher{}
-	for s := range 20 {
-		e.facts.Now = start.Add(time.Duration(s) * time.Second)
-		if clear(e.facts.Load.Troubled); s%5 < 3 {
-			e.fail("catalog", "", "a1", 100)
-		}
-		if found := w.Look(e.facts).List; len(found) > 0 {
-			t.Fatalf("after %d s: got %+v", s, found)
 		}
 	}
 }
@@ -169,7 +156,7 @@ func TestFailuresFromBeforeARepairAreNoCertainOutage(t *testing.T) {
 	e.freeze(time.Minute, "b1")
 	w.Look(e.facts)
 	e.freeze(0, "b1")
-	for _, after := range []time.Duration{failingFor, reportedFor} {
+	for _, after := range []time.Duration{time.Second, reportedFor} {
 		e.facts.Now = start.Add(after)
 		got, want := w.Look(e.facts).List, after < reportedFor
 		if len(got) != 2 || got[0].Unknown != want || got[1].Unknown != want {

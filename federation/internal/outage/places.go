@@ -19,7 +19,7 @@ type finder struct {
 	// quiet has, for each center with clusters, the time since any of its agents or relays was heard.
 	quiet map[string]time.Duration
 	// calls has the troubled calls by service and unit, and then by the center of the callers.
-	calls map[target]map[string]load.Rate
+	calls map[target]map[string]load.Counts
 }
 
 func newFinder(facts Facts) *finder {
