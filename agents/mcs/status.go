@@ -30,7 +30,7 @@ func condition(status metav1.ConditionStatus, reason mcsv1beta1.ServiceImportCon
 	return mcsv1beta1.NewServiceImportCondition(mcsv1beta1.ServiceImportConditionReady, status, reason, message)
 }
 
-// refusal returns the condition Ready of an import of which the API server refuses an object.
+// refusal returns the condition Ready for an import after the API server has refused one of its objects.
 func refusal(err error) metav1.Condition {
 	reason := mcsv1beta1.ServiceImportReasonPending
 	if strings.Contains(err.Error(), "ipFamilies") {

@@ -41,7 +41,7 @@ func hashesKeys(o Object) bool {
 	return key != nil && (key.Function == KeyCRC32 || key.Form != "")
 }
 
-// validateKeyForm checks spec.key.form, and that the keys of overrides have this form. path is that of the spec.
+// validateKeyForm checks spec.key.form, and that the keys of overrides have this form. path points to the spec.
 func validateKeyForm(path *field.Path, spec *UnitizationSpec) (errs field.ErrorList) {
 	key, form := spec.Key, path.Child("key", "form")
 	switch {

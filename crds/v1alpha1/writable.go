@@ -6,7 +6,7 @@ import (
 )
 
 // ConditionWritable is the type of a condition of Unitizations and Stores. The leader sets it to True while reports show that writes can
-// succeed. While it is False, the object is not Ready, and the reason is that of an answers.Outage.
+// succeed. While it is False, the object is not Ready, and the reason comes from an answers.Outage.
 const ConditionWritable = "Writable"
 
 // ReasonWritable is the reason of ConditionWritable while it is True.

@@ -174,7 +174,7 @@ func (m *members) localTraffic() {
 	m.importSays(m.there, "local", "^True .* only callers on Nodes with an endpoint")
 }
 
-// podRange returns that of the other cluster's only real Node.
+// podRange returns the pod range of the other cluster's only real Node.
 func (m *members) podRange() string {
 	node, err := m.there.CoreV1().Nodes().Get(m.within(), m.there.Name(), metav1.GetOptions{})
 	m.must(err)

@@ -22,7 +22,7 @@ func servedObservations(lookup v1alpha1.Lookup, serving survey.Serving) (all []o
 	return all
 }
 
-// served returns the condition for some problems, of which the first is the worst. Only a report clears the condition.
+// served returns the condition for a list of problems, the worst first. Only a report clears the condition.
 func served(object v1alpha1.Object, problems []survey.Problem, reported bool) observation {
 	var texts []string
 	for _, p := range problems {
