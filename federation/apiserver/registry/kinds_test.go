@@ -97,24 +97,24 @@ func TestTablesHaveTheMainColumns(t *testing.T) {
 				Primary: "sh-a", Members: []v1alpha1.StoreMember{{Center: "hz-a"}, {Center: "sh-a"}},
 				Replication: v1alpha1.ReplicationSynchronous,
 			}},
-			"Name=new Primary=<none> State=<none> Token=<none> Replication=Synchronous Switchover=<none> " +
+			"Name=new Primary=<none> State=<none> Token=<none> Replication=Synchronous Switchover=<none> Writable=Unknown " +
 				"Members=sh-a,hz-a Permit=false Driver=webhook Age=<unknown>",
 		},
 		{
 			&v1alpha1.Store{ObjectMeta: metav1.ObjectMeta{Name: "s"}, Spec: v1alpha1.StoreSpec{
 				Primary: "sh-a", Replication: v1alpha1.ReplicationAsynchronous, HoldsPermit: true,
 			}, Status: v1alpha1.StoreStatus{Primary: "hz-a", State: v1alpha1.StoreClosed, Token: "7", Switchover: "x"}},
-			"Name=s Primary=hz-a State=Closed Token=7 Replication=Asynchronous Switchover=x Members=sh-a Permit=true " +
+			"Name=s Primary=hz-a State=Closed Token=7 Replication=Asynchronous Switchover=x Writable=Unknown Members=sh-a Permit=true " +
 				"Driver=webhook Age=<unknown>",
 		},
 		{
 			&v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}},
-			"Name=users Shards=0 Epoch=<none> Units=<none> Frozen=<none> Switchover=<none> Isolation= Services=<none> " +
+			"Name=users Shards=0 Epoch=<none> Units=<none> Frozen=<none> Switchover=<none> Writable=Unknown Isolation= Services=<none> " +
 				"Age=<unknown>",
 		},
 		{
 			frozenUsers(),
-			"Name=users Shards=100 Epoch=9 Units=rz01,rz02,rz03,rz04,rz05,... (6) Frozen=0-24,50 Switchover=x,y " +
+			"Name=users Shards=100 Epoch=9 Units=rz01,rz02,rz03,rz04,rz05,... (6) Frozen=0-24,50 Switchover=x,y Writable=Unknown " +
 				"Isolation=Keep Services=orders Age=<unknown>",
 		},
 		{
