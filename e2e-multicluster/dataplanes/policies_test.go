@@ -39,6 +39,7 @@ func TestPoliciesOfTheManualDoWhatItSays(t *testing.T) {
 		{"Centers 1", func(w way) error { return w.divides(map[string]int{"sh-": 100}, anyMethod) }},
 		{"Centers 2", func(w way) error { return w.divides(map[string]int{"hz-": 25, "sh-": 75}, anyMethod) }},
 		{"Versions and labels 1", func(w way) error { return w.divides(map[string]int{"hz-beta": 25, "hz-1": 37, "hz-2": 37}, anyMethod) }},
+		{"Timeouts 2", way.exemptsStreams},
 		{"Routes 1", way.followsRoutes},
 		{"One user, one instance 1", way.keepsUsers},
 		{"Retries 1", way.repeats},
@@ -134,17 +135,31 @@ func (w way) keepsUsers() error {
 	return nil
 }
 
+// left returns the time limit with which a call arrived, or 0.
+func (w way) left(a arrival) time.Duration {
+	text := a.header.Get("x-pentad-timeout-ms") + "ms"
+	if w.grpc {
+		text = strings.NewReplacer("m", "ms", "u", "us", "n", "ns", "S", "s").Replace(a.header.Get("grpc-timeout"))
+	}
+	d, _ := time.ParseDuration(text)
+	return d
+}
+
+// exemptsStreams checks that the policy's 2 s apply to calls, but not to streams.
+func (w way) exemptsStreams() error {
+	limited := func(want bool, path string, headers ...string) error {
+		got, seen := w.call(path, headers...)
+		if len(seen) != 1 || (w.left(seen[0]) > 0 && w.left(seen[0]) < 3*time.Second) != want {
+			return fmt.Errorf("%s %q: got %s with %v, want a limit of 2 s: %t", path, headers, got, seen, want)
+		}
+		return nil
+	}
+	return errors.Join(limited(true, anyMethod), limited(false, "/shop.Orders/Watch"), limited(false, anyMethod, "accept", "text/event-stream"))
+}
+
 // passesTimeouts calls with a deadline above the policy's 30 s, and with one below.
 func (w way) passesTimeouts() error {
-	left := func(a arrival) time.Duration {
-		text := a.header.Get("x-pentad-timeout-ms") + "ms"
-		if w.grpc {
-			text = strings.NewReplacer("m", "ms", "u", "us", "n", "ns", "S", "s").Replace(a.header.Get("grpc-timeout"))
-		}
-		d, _ := time.ParseDuration(text)
-		return d
-	}
-	if got, seen := w.call(anyMethod); len(seen) != 1 || left(seen[0]) < 20*time.Second || left(seen[0]) > 31*time.Second {
+	if got, seen := w.call(anyMethod); len(seen) != 1 || w.left(seen[0]) < 20*time.Second || w.left(seen[0]) > 31*time.Second {
 		return fmt.Errorf("got %s with %v, want a limit of 30 s", got, seen)
 	}
 	ctx, id := w.ctx, w.newID()
@@ -154,7 +169,7 @@ func (w way) passesTimeouts() error {
 		defer cancel()
 	}
 	got := w.send(ctx, anyMethod, []string{"x-call", id, "x-hold", "1", "x-pentad-timeout-ms", "300"})
-	if seen := w.arrived(id); got != "504" || len(seen) != 1 || left(seen[0]) <= 0 || left(seen[0]) > 300*time.Millisecond {
+	if seen := w.arrived(id); got != "504" || len(seen) != 1 || w.left(seen[0]) <= 0 || w.left(seen[0]) > 300*time.Millisecond {
 		return fmt.Errorf("got %s with %v, want 504 after 300 ms", got, seen)
 	}
 	return nil
