@@ -41,7 +41,7 @@ type transfers struct {
 
 	mu  sync.Mutex
 	all []oracle.Transfer
-	// broken has an entry for each connection of an application that failed, also if it reached no member.
+	// broken has an entry for each connection of an application that failed, also if it reached no member, and entries for long waits.
 	broken []oracle.Transfer
 	// errors has the last error of an application, by store.
 	errors map[string]error
@@ -61,6 +61,15 @@ func (r *transfers) failed(store, client string, err error) {
 	}
 	r.errors[store] = err
 	r.broken = append(r.broken, oracle.Transfer{Store: store, Client: client, Start: record.Now()})
+}
+
+// waited records the wait for a connection as the transfers that would have timed out meanwhile.
+func (r *transfers) waited(store, client string, from, to record.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for ; to.Sub(from) >= transferIn; from = from.Add(transferIn) {
+		r.broken = append(r.broken, oracle.Transfer{Store: store, Client: client, Start: from})
+	}
 }
 
 func (r *transfers) lastError(store string) string {
@@ -149,7 +158,11 @@ func about(mean time.Duration) time.Duration { return mean/2 + rand.N(mean) }
 func (c teller) session(ctx context.Context) error {
 	connecting, cancel := context.WithTimeout(ctx, connectIn)
 	defer cancel()
+	began := record.Now()
 	conn, err := c.db.Conn(connecting)
+	if !c.stubborn {
+		c.transfers.waited(c.store.Name, c.name, began, record.Now())
+	}
 	if c.stubborn && errors.As(err, new(*mysql.MySQLError)) { // a member that serves no reads may refuse the login
 		now := record.Now()
 		c.record(oracle.Transfer{Booking: c.booking(), Store: c.store.Name, Client: c.name, Stubborn: true, Member: c.center, Start: now, End: now})
