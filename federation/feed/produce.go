@@ -1,6 +1,10 @@
 package feed
 
-import "pentad.dev/pentad/federation/feed/feedpb"
+import (
+	"slices"
+
+	"pentad.dev/pentad/federation/feed/feedpb"
+)
 
 // produce returns what a sub-stream has to send next: the next frame of its batch, or a heartbeat that forwards the
 // writer's mark. It returns nothing if there is nothing to send, or if the receiver must first acknowledge earlier
@@ -24,6 +28,9 @@ func (s *sender) batch(o *outgoing) bool {
 		return false
 	}
 	b := o.batch
+	if o.withheld.Kind != "" {
+		b.Records = slices.DeleteFunc(b.Records, o.withheld.hides)
+	}
 	if b.Reset && !b.sealed { // the reader has another filter than the log, so compute the seal of what the batch contains
 		for _, r := range b.Records {
 			b.seal += r.mix()
@@ -49,7 +56,7 @@ func (s *sender) fixBatch(o *outgoing) bool {
 		s.close(o.stream, feedpb.Reason_REASON_FILTER, "this copy holds only "+l.filter.String())
 		return false
 	}
-	sealed := o.filter.Equal(l.filter)
+	seal, sealed := o.seal()
 	if o.generation != l.generation {
 		o.generation = l.generation
 		switch {
@@ -69,10 +76,7 @@ func (s *sender) fixBatch(o *outgoing) bool {
 	if !ok {
 		return false
 	}
-	o.batch = &outBatch{Batch: b, sealed: sealed, label: l.label, liveness: l.liveness(o.mark)}
-	if sealed {
-		o.batch.seal = l.table.seal
-	}
+	o.batch = &outBatch{Batch: b, sealed: sealed, seal: seal, label: l.label, liveness: l.liveness(o.mark)}
 	if o.batch.liveness.fresh && l.role == copied {
 		o.mark = o.batch.liveness.mark
 	}
@@ -130,8 +134,8 @@ func (s *sender) progress(o *outgoing, tick bool) *feedpb.Progress {
 	}
 	o.verify = false
 	p := &feedpb.Progress{Stream: o.stream, Position: positionProto(l.pos)}
-	if o.filter.Equal(l.filter) {
-		p.Sealed, p.Seal = true, uint64(l.table.seal)
+	if seal, ok := o.seal(); ok {
+		p.Sealed, p.Seal = true, uint64(seal)
 	} else if !o.due && !s.broken.has(filteredNotSealed) && o.proven != (version{l.pos, l.generation}) {
 		o.due = true
 		s.unsealed = append(s.unsealed, o)
@@ -163,7 +167,7 @@ func (s *sender) proof(o *outgoing) *feedpb.Progress {
 	s.scans -= len(records)
 	var seal Seal
 	for _, r := range records {
-		if o.filter.Matches(r.Kind, r.Key) {
+		if o.filter.Matches(r.Kind, r.Key) && !o.withheld.hides(r) {
 			seal += r.mix()
 		}
 	}

@@ -24,6 +24,8 @@ type PublisherConfig struct {
 	One []Peer
 	// Each lists relays. The Publisher publishes to all of them.
 	Each []Peer
+	// WithheldFromEach is the part of every feed that only the peers of One get.
+	WithheldFromEach Withheld
 	// OnAhead is called, from a goroutine of Run, if a reader holds a higher position than the writer (rule 4). The
 	// owner must then choose a higher incarnation (NextIncarnation above l.Highest()) and call Begin with the whole
 	// set. If it has lost its lease, it must call Resign instead. Until then, readers get no changes of the feed.
@@ -185,6 +187,9 @@ func (p *Publisher) stream(ctx context.Context, peer *published, conn *grpc.Clie
 	p.cfg.Set.addWatcher(in)
 	defer p.cfg.Set.removeWatcher(in)
 	half := newSender(p.cfg.Set, in, func(l *Log) bool { return l.published() })
+	if peer.rank < 0 {
+		half.withhold = func(ID, Filter) Withheld { return p.cfg.WithheldFromEach }
+	}
 	half.acked = func(id ID, a *feedpb.Ack) { p.acked(peer, id, a) }
 	half.refused = func(id ID, reason string) {
 		p.cfg.Log.Warn("a peer refused a feed", "feed", string(id), "peer", peer.peer.Name, "error", reason)

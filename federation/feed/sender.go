@@ -19,6 +19,8 @@ type sender struct {
 	broken breakage
 	// offers reports whether the reader may have the feed.
 	offers func(*Log) bool
+	// withhold returns what the reader doesn't get of a feed that it opens with a filter. It may be nil.
+	withhold func(ID, Filter) Withheld
 	// plausible reports whether a position that a reader states can be true (rule 5). If it is nil, every position is
 	// accepted.
 	plausible func(Position) bool
@@ -46,6 +48,7 @@ type outgoing struct {
 	stream     uint64
 	log        *Log
 	filter     Filter
+	withheld   Withheld
 	cursor     Position
 	again      bool    // whether the reader requested the whole set
 	digests    digests // what the reader has, for the first batch only (rule 15)
@@ -135,6 +138,9 @@ func (s *sender) open(m *feedpb.Open) error {
 	o := &outgoing{
 		stream: stream, log: l, filter: filterOf(m.GetFilter()), cursor: positionOf(m.GetHeld()), again: m.GetAgain(),
 		digests: theirs,
+	}
+	if s.withhold != nil {
+		o.withheld = s.withhold(id, o.filter)
 	}
 	l.mu.RLock()
 	o.mark, o.generation, o.floor = l.mark, l.generation, l.floor

@@ -28,6 +28,8 @@ type ServiceConfig struct {
 	Authorize func(ctx context.Context, id ID) error
 	// AuthorizeRead returns an error if the caller may not read the feed. If it is nil, no caller may read.
 	AuthorizeRead func(ctx context.Context, id ID) error
+	// Withhold returns what the caller doesn't get of a feed that it opens with a filter. It may be nil.
+	Withhold func(ctx context.Context, id ID, wanted Filter) Withheld
 	// Validator checks the published records. It may be nil.
 	Validator Validator
 	// Heartbeat is the time between signs of life on an idle stream. 0 means one second. A stream is closed if
@@ -127,6 +129,9 @@ func (s *Service) Subscribe(stream grpc.BidiStreamingServer[feedpb.ReceiverMessa
 	defer s.cfg.Set.removeWatcher(in)
 	half := newSender(s.cfg.Set, in, offers)
 	half.plausible = s.plausible
+	if s.cfg.Withhold != nil {
+		half.withhold = func(id ID, wanted Filter) Withheld { return s.cfg.Withhold(ctx, id, wanted) }
+	}
 	x := half.exchange(stream.Recv, stream.Send, s.cfg.Heartbeat)
 	_, err := x.run(ctx)
 	return ended(err)

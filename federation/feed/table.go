@@ -24,6 +24,7 @@ type table struct {
 type kind struct {
 	name string
 	keys map[string]*node
+	seal Seal // their share of the table's seal
 }
 
 func newTable() *table {
@@ -59,7 +60,9 @@ func (t *table) put(n *node, now time.Duration) {
 		t.dead.push(n, now)
 	} else {
 		t.live++
-		t.seal += n.mix()
+		mix := n.mix()
+		t.seal += mix
+		k.seal += mix
 	}
 }
 
@@ -71,7 +74,9 @@ func (t *table) unlink(n *node) {
 		t.dead.count--
 	} else {
 		t.live--
-		t.seal -= n.mix()
+		mix := n.mix()
+		t.seal -= mix
+		t.kinds[n.Kind].seal -= mix
 	}
 }
 
