@@ -17,6 +17,8 @@ type Config struct {
 	Namespace string `json:"namespace,omitempty"`
 	// Name is that of the Lease and of the Secret. Empty: pentad-agent.
 	Name string `json:"name,omitempty"`
+	// Deploy makes the agent apply the Applications that are placed in its cluster.
+	Deploy bool `json:"deploy,omitempty"`
 }
 
 func (c *Config) namespace() string { return cmp.Or(c.Namespace, "pentad-system") }

@@ -32,6 +32,9 @@ const imageAnnotation = "pentad.dev/image"
 // externalMetricsAnnotation of a Cluster is "true" if its manifests let the agent serve external metrics.
 const externalMetricsAnnotation = "pentad.dev/external-metrics"
 
+// deployAnnotation of a Cluster is "true" if its manifests let the agent apply Applications.
+const deployAnnotation = "pentad.dev/deploy"
+
 func newClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
@@ -91,6 +94,7 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 		Cluster: cluster.Name, Place: process.Place{Region: center.Spec.Region, Center: center.Name}, Image: image,
 		Imports: cluster.Spec.Imports != nil, ServiceEntries: cluster.Spec.ServiceEntries != nil,
 		ExternalMetrics: cluster.Annotations[externalMetricsAnnotation] == "true",
+		Deploy:          cluster.Annotations[deployAnnotation] == "true",
 	}
 	if config.Imports {
 		config.ImportNamespaces = cluster.Spec.Imports.NamespaceSelector
@@ -206,6 +210,7 @@ servers as they are now. kubectl replaces one pod after the other; the agent and
 type keptFlags struct {
 	image           string
 	externalMetrics bool
+	deploy          bool
 	// given reports whether the command line has a flag.
 	given func(name string) bool
 }
@@ -215,6 +220,7 @@ func (f *keptFlags) register(cmd *cobra.Command) {
 	all.StringVar(&f.image, "image", "", "the `name` of the container image; empty: that of this version, where the cluster's last one was")
 	all.BoolVar(&f.externalMetrics, "external-metrics", false,
 		"serve the planned load of TrafficShifts to HorizontalPodAutoscalers, until an upgrade has --external-metrics=false")
+	all.BoolVar(&f.deploy, "deploy", false, "let the agent apply Applications, until an upgrade has --deploy=false")
 	f.given = all.Changed
 }
 
@@ -223,6 +229,11 @@ func (f *keptFlags) annotate(cluster *v1alpha1.Cluster) {
 	if f.image != "" {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, imageAnnotation, f.image)
 	}
+	if f.deploy {
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, deployAnnotation, "true")
+	} else if f.given("deploy") {
+		delete(cluster.Annotations, deployAnnotation)
+	}
 	if f.externalMetrics {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, externalMetricsAnnotation, "true")
 	} else if f.given("external-metrics") {
@@ -230,8 +241,12 @@ func (f *keptFlags) annotate(cluster *v1alpha1.Cluster) {
 	}
 }
 
-// writeHint says where a refusal of external metrics appears. This command has no access to the cluster, so only the agent can refuse.
+// writeHint says what is left to do or to check in the cluster, to which this command has no access.
 func (f *keptFlags) writeHint(out io.Writer, cluster string) {
+	if f.deploy {
+		fmt.Fprintf(out, "Applications have no rights there until you grant them, for each namespace: "+
+			"kubectl -n NAMESPACE create rolebinding %[1]s --clusterrole=edit --serviceaccount=NAMESPACE:%[1]s\n", manifest.Deployer)
+	}
 	if f.externalMetrics {
 		fmt.Fprintf(out, "If another server such as KEDA serves external metrics there, the agent leaves it in place, and `kubectl describe cluster %s` "+
 			"names it. Let that server read the Prometheus metric %s instead.\n", cluster, autoscaling.Metric)
@@ -254,7 +269,7 @@ func newClusterLeaveCommand() *cobra.Command {
 		Short: "Withdraw a cluster from the estate, and print what to delete in it",
 		Long: `Delete the Cluster, so that no caller gets its endpoints any more, and revoke the certificates of its agent, its relays and its pods.
 Then print what kubectl is to delete there. The CRDs of the Multi-Cluster Services API stay, with the ServiceExports, and so does the
-namespace pentad-system, with what others have made in it.
+namespace pentad-system, with what others have made in it. The workloads of Applications keep running.
 
 The command may be repeated.`,
 		Example: `  pentad cluster leave hz-a-k8s --kubeconfig PENTAD | kubectl --kubeconfig MEMBER delete --ignore-not-found -f -`,

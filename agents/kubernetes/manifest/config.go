@@ -60,6 +60,8 @@ type Config struct {
 	ImportNamespaces, ServiceEntryNamespaces *metav1.LabelSelector
 	// ExternalMetrics says that the agent serves the planned load of TrafficShifts to HorizontalPodAutoscalers.
 	ExternalMetrics bool
+	// Deploy says that the agent applies Applications, with the roles that are bound to Deployer.
+	Deploy bool
 	// Tokens are the files to join with. Those that are empty are left out.
 	Tokens Tokens
 }

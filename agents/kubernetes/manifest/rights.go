@@ -25,14 +25,14 @@ func (c Config) rights() []runtime.Object {
 	own := []string{"get", "update", "create", "patch"} // the last two for the server-side apply that replaces a deleted object
 	account := []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: Agent, Namespace: Namespace}}
 	return []runtime.Object{
-		&rbacv1.ClusterRole{ObjectMeta: everywhere, Rules: c.clusterRules()},
+		&rbacv1.ClusterRole{ObjectMeta: everywhere, Rules: append(c.clusterRules(), c.deployRules()...)},
 		&rbacv1.ClusterRoleBinding{
 			ObjectMeta: everywhere, Subjects: account, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: Agent},
 		},
-		&rbacv1.Role{ObjectMeta: c.named(Agent, Agent), Rules: []rbacv1.PolicyRule{
+		&rbacv1.Role{ObjectMeta: c.named(Agent, Agent), Rules: append([]rbacv1.PolicyRule{
 			{APIGroups: []string{"coordination.k8s.io"}, Resources: []string{"leases"}, ResourceNames: []string{Agent}, Verbs: own},
 			{APIGroups: []string{""}, Resources: []string{"secrets"}, ResourceNames: []string{Agent}, Verbs: own},
-		}},
+		}, c.inventoryRules()...)},
 		&rbacv1.RoleBinding{
 			ObjectMeta: c.named(Agent, Agent), Subjects: account, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: Agent},
 		},

@@ -35,6 +35,7 @@ type agentSettings struct {
 type kubernetesSettings struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
+	Deploy    bool   `json:"deploy,omitempty"`
 }
 
 type joinSettings struct {
@@ -73,7 +74,7 @@ func tokenOf(name string) string { return name + ".token" }
 func (c Config) agentFile() (string, error) {
 	s := agentSettings{
 		Cluster: c.Cluster, Place: c.Place, DataDir: dataFolder, Listen: map[string]string{"admin": everywhere(AgentAdminPort), "pods": everywhere(AgentPodsPort)},
-		Kubernetes:     kubernetesSettings{Namespace: Namespace, Name: Agent},
+		Kubernetes:     kubernetesSettings{Namespace: Namespace, Name: Agent, Deploy: c.Deploy},
 		Join:           joinSettings{tokenFolder + "/" + tokenOf("agent")},
 		Servers:        c.Servers,
 		Sources:        []sourceSettings{{"kubernetes", "kubernetes"}},
