@@ -58,7 +58,7 @@ func podOf(s *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint) (cache.ObjectN
 }
 
 // labelsOf returns the labels of an endpoint, which are shared. It returns false if the endpoint is a pod that isn't known: the pod may
-// belong to a lane. An earlier pod with the same name doesn't count.
+// belong to a lane or a canary. An earlier pod with the same name doesn't count.
 func (o objects) labelsOf(s *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint) (labels map[string]string, known bool) {
 	name, ok := podOf(s, e)
 	if !ok {
@@ -71,7 +71,7 @@ func (o objects) labelsOf(s *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint)
 	return limitLabels(p.Labels, min(model.MaxEndpointLabels, labelsPerSlice/len(s.Endpoints))), true
 }
 
-// limitLabels returns labels of at most limit bytes. It keeps the lane, and then the shortest labels.
+// limitLabels returns labels of at most limit bytes. It keeps those of lanes and canaries, and then the shortest ones.
 func limitLabels(labels map[string]string, limit int) map[string]string {
 	size := func(key string) int { return len(key) + len(labels[key]) + labelOverhead }
 	total := 0
@@ -82,11 +82,13 @@ func limitLabels(labels map[string]string, limit int) map[string]string {
 		return labels
 	}
 	kept := map[string]string{}
-	if lane, ok := labels[model.LabelLane]; ok {
-		kept[model.LabelLane], limit = lane, limit-size(model.LabelLane)
+	for _, key := range []string{model.LabelLane, model.LabelTrack, model.LabelApplication} {
+		if value, ok := labels[key]; ok {
+			kept[key], limit = value, limit-size(key)
+		}
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(labels), func(a, b string) int { return cmp.Or(size(a)-size(b), cmp.Compare(a, b)) }) {
-		if key != model.LabelLane && size(key) <= limit {
+		if _, done := kept[key]; !done && size(key) <= limit {
 			kept[key], limit = labels[key], limit-size(key)
 		}
 	}

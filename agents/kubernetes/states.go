@@ -10,10 +10,11 @@ import (
 
 // Numbers of fields in modelpb.
 const (
-	sliceEndpoints     protowire.Number = 3
-	sliceLaneEndpoints protowire.Number = 6
-	endpointAddress    protowire.Number = 1
-	endpointState      protowire.Number = 3
+	sliceEndpoints       protowire.Number = 3
+	sliceLaneEndpoints   protowire.Number = 6
+	sliceCanaryEndpoints protowire.Number = 8
+	endpointAddress      protowire.Number = 1
+	endpointState        protowire.Number = 3
 )
 
 // statesIn returns the states in an EndpointSlice's record, by address. It decodes nothing else, because every change of a slice in which
@@ -21,7 +22,7 @@ const (
 func statesIn(record []byte) map[string]modelpb.EndpointState {
 	states := map[string]modelpb.EndpointState{}
 	for number, endpoint := range fieldsOf(record) {
-		if number != sliceEndpoints && number != sliceLaneEndpoints {
+		if number != sliceEndpoints && number != sliceLaneEndpoints && number != sliceCanaryEndpoints {
 			continue
 		}
 		var address []byte

@@ -14,6 +14,12 @@ type Key struct {
 	Unit string
 }
 
+// Track is either the canary of a service in a cluster, or all its other endpoints there.
+type Track struct {
+	Cluster string
+	Canary  bool
+}
+
 // Counts are numbers of calls. Each attempt of a retried call counts. A call is counted as Issued when it begins, and as
 // one of Succeeded, Failed and Shed when it ends. A call that is not sent is counted as Dropped, and also as Failed unless a shift
 // planned the drop.
@@ -127,6 +133,8 @@ type Load struct {
 	Totals map[Key]Counts
 	// Dropped lists planned drops by importance. Rates and Totals include them, under keys without a Center.
 	Dropped map[Drop]Dropped
+	// Tracks is like Totals, by the endpoints that got the calls. It lacks dropped calls, and those that older relays report. It may be nil.
+	Tracks map[Track]Counts
 }
 
 // Rate returns the sum of the rates whose keys match. If match is nil, all keys match.

@@ -16,6 +16,8 @@ import (
 const (
 	// Level is the level of the estate from which load is reported.
 	Level = 4
+	// TracksLevel is the level from which targets have a Track. An older server would keep only one of the rows of a center.
+	TracksLevel = 5
 	// Service is the name of the gRPC service for load feeds. It has the methods of pentad.feed.v1.Feeds.
 	Service = "pentad.load.v1.Feeds"
 	// Heartbeat is the time between two signs of life on the streams of load feeds.
@@ -70,6 +72,8 @@ type Target struct {
 	Center, Unit string
 	// Importance is 0, except for planned drops.
 	Importance int
+	// Track is empty for dropped calls, and if the relay doesn't know the cluster.
+	Track Track
 }
 
 // row has the calls to one target.
@@ -116,6 +120,7 @@ func encodeCalls(c calls) ([]byte, error) {
 		t := r.totals
 		out := &loadpb.Row{
 			Center: to.Center, Unit: to.Unit, Importance: uint32(to.Importance), SinceMs: uint64(r.since.Milliseconds()),
+			Cluster: to.Track.Cluster, Canary: to.Track.Canary,
 			Totals: &loadpb.Counts{
 				Issued: t.Issued, Succeeded: t.Succeeded, Failed: t.Failed, Shed: t.Shed, Dropped: t.Dropped,
 				Latency: encodeMean(t.Latency), Utilisation: encodeMean(t.Utilisation),
@@ -155,7 +160,7 @@ func decodeCalls(service string, value []byte) (calls, error) {
 	c := calls{until: time.Duration(m.GetUntilMs()) * time.Millisecond, rows: make(map[Target]row, len(m.GetRows()))}
 	for i, in := range m.GetRows() {
 		t, now := in.GetTotals(), in.GetRate()
-		to := Target{in.GetCenter(), in.GetUnit(), int(in.GetImportance())}
+		to := Target{in.GetCenter(), in.GetUnit(), int(in.GetImportance()), Track{in.GetCluster(), in.GetCanary()}}
 		r := row{
 			since: time.Duration(in.GetSinceMs()) * time.Millisecond,
 			totals: Counts{
@@ -177,6 +182,9 @@ func decodeCalls(service string, value []byte) (calls, error) {
 func (t Target) validate() error {
 	if len(t.Center) > maxName || len(t.Unit) > maxName {
 		return fmt.Errorf("center and unit: have %d and %d bytes, at most %d are allowed", len(t.Center), len(t.Unit), maxName)
+	}
+	if n := len(t.Track.Cluster); n > maxName {
+		return fmt.Errorf("cluster: has %d bytes, at most %d are allowed", n, maxName)
 	}
 	if t.Importance < 0 || t.Importance > maxImportance {
 		return fmt.Errorf("importance: %d: must be at most %d", t.Importance, maxImportance)

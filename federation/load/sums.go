@@ -28,6 +28,8 @@ type sums struct {
 	unused map[string]bool
 	// totals is the number of totals of all services, and limit is its maximum.
 	totals, limit int
+	// tracks is the number of tracks of all services. It has the same maximum.
+	tracks int
 }
 
 type relaySums struct {
@@ -44,6 +46,7 @@ type serviceSums struct {
 	// recent has the calls that the latest records have added.
 	recent map[*relaySums]map[Target]Counts
 	totals map[totalKey]Counts
+	tracks map[Track]Counts
 	// overflow is true if calls were not counted, because the server has too many totals.
 	overflow bool
 }
@@ -113,7 +116,7 @@ func (r *relaySums) note(record *feed.Record, err error) {
 
 // count stores the latest calls of a service at a relay. If add is true, it adds the new calls to the totals.
 func (s *sums) count(r *relaySums, name string, now calls, add bool) {
-	if delete(s.unused, name); s.totals+len(now.rows) > s.limit {
+	if delete(s.unused, name); max(s.totals, s.tracks)+len(now.rows) > s.limit {
 		s.dropUnused()
 	}
 	service := s.services[name]
@@ -129,6 +132,7 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 	added := map[Target]Counts{}
 	for to, row := range now.rows {
 		key := totalKey{r.status.Center, to}
+		key.Track = Track{} // otherwise each cluster would multiply the totals
 		total, exists := service.totals[key]
 		if !exists && s.totals >= s.limit {
 			service.overflow = true
@@ -142,16 +146,33 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 		}
 		if add && row.totals != (Counts{}) {
 			total, added[to] = total.Add(row.totals), row.totals
+			s.countTrack(service, to.Track, row.totals)
 		}
 		service.totals[key] = total
 	}
 	service.noteRecent(r, added, now)
 }
 
+// countTrack adds calls to the total of a track. Beyond the limit, a new track stays without calls.
+func (s *sums) countTrack(service *serviceSums, track Track, added Counts) {
+	total, exists := service.tracks[track]
+	if !exists {
+		if track.Cluster == "" || s.tracks >= s.limit {
+			return
+		}
+		s.tracks++
+	}
+	if service.tracks == nil {
+		service.tracks = map[Track]Counts{}
+	}
+	service.tracks[track] = total.Add(added)
+}
+
 // dropUnused makes room for totals. It drops the services that no relay mentions.
 func (s *sums) dropUnused() {
 	for name := range s.unused {
 		s.totals -= len(s.services[name].totals)
+		s.tracks -= len(s.services[name].tracks)
 		delete(s.services, name)
 	}
 	clear(s.unused)
@@ -190,7 +211,7 @@ func (s *sums) load(name, why string) Load {
 	if service.overflow && why == "" {
 		l.Why = fmt.Sprintf("the server has %d totals of calls, which is the limit", s.limit)
 	}
-	l.Known = l.Why == ""
+	l.Known, l.Tracks = l.Why == "", maps.Clone(service.tracks)
 	drop := func(from string, to Target, rate float64, total uint64) {
 		if key := (Drop{from, to.Importance}); to.Importance != 0 {
 			l.Dropped[key] = Dropped{l.Dropped[key].Rate + rate, l.Dropped[key].Total + total}

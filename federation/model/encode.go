@@ -51,6 +51,7 @@ func DecodeEndpointSlice(key string, value []byte) (*modelpb.EndpointSlice, erro
 		return nil, err
 	}
 	s.Endpoints, s.LaneEndpoints = append(s.Endpoints, s.LaneEndpoints...), nil
+	s.Endpoints, s.CanaryEndpoints = append(s.Endpoints, s.CanaryEndpoints...), nil
 	if service, _, ok := SplitSliceKey(key); !ok || service != s.GetService() {
 		return nil, misplaced(KindEndpointSlice, key, "service", s.GetService())
 	}

@@ -16,7 +16,7 @@ const DetailsLevel = 4
 // Trim returns the Value of a cluster's record without what is above a level of the estate. It is nil if nothing is left to say,
 // as of a service whose ports are all over UDP. The record must be valid.
 //
-// At every level, it also hides the endpoints of lanes from older builds: an old relay reads its agent's feeds even after the level
+// At every level, it also hides the endpoints of lanes and canaries from older builds: an old relay reads its agent's feeds even after the level
 // has risen.
 func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 	if level < dubboLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(dubboProtocol)) {
@@ -25,8 +25,8 @@ func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if level >= DetailsLevel && kind == KindEndpointSlice && bytes.Contains(value, []byte(LabelLane)) {
-		return trim(kind, value, func(s *modelpb.EndpointSlice) bool { hideLanes(s); return true })
+	if level >= DetailsLevel && kind == KindEndpointSlice && (bytes.Contains(value, []byte(LabelLane)) || bytes.Contains(value, []byte(trackCanary))) {
+		return trim(kind, value, func(s *modelpb.EndpointSlice) bool { hideCanaries(s); hideLanes(s); return true })
 	}
 	if level < PodRangesLevel && value != nil {
 		var err error
@@ -80,8 +80,9 @@ func trimService(s *modelpb.Service) bool {
 
 // trimEndpointSlice leaves the names of ports that trimService removes: endpoints serve only ports that the Service has.
 func trimEndpointSlice(s *modelpb.EndpointSlice) bool {
+	hideCanaries(s)
 	hideLanes(s)
-	s.Origin, s.LaneEndpoints = nil, nil
+	s.Origin, s.LaneEndpoints, s.CanaryEndpoints = nil, nil, nil
 	for _, e := range s.GetEndpoints() {
 		e.Details = nil
 	}

@@ -177,7 +177,7 @@ func (x *Service) GetUntilMs() uint64 {
 	return 0
 }
 
-// Row has the calls that went to one center and unit, or those that were dropped.
+// Row has the calls that went to one center, unit and track, or those that were dropped.
 type Row struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Center string                 `protobuf:"bytes,1,opt,name=center,proto3" json:"center,omitempty"`
@@ -188,7 +188,10 @@ type Row struct {
 	SinceMs uint64  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
 	Totals  *Counts `protobuf:"bytes,5,opt,name=totals,proto3" json:"totals,omitempty"`
 	// rate is missing if there were no recent calls.
-	Rate          *Rate `protobuf:"bytes,6,opt,name=rate,proto3" json:"rate,omitempty"`
+	Rate *Rate `protobuf:"bytes,6,opt,name=rate,proto3" json:"rate,omitempty"`
+	// cluster is the cluster of the endpoints, and canary says that they are the pods of a canary. Level 5.
+	Cluster       string `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Canary        bool   `protobuf:"varint,8,opt,name=canary,proto3" json:"canary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -263,6 +266,20 @@ func (x *Row) GetRate() *Rate {
 		return x.Rate
 	}
 	return nil
+}
+
+func (x *Row) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+func (x *Row) GetCanary() bool {
+	if x != nil {
+		return x.Canary
+	}
+	return false
 }
 
 // Counts are numbers of calls.
@@ -521,7 +538,7 @@ const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"\x0eonly_reporting\x18\a \x03(\tR\ronlyReporting\"M\n" +
 	"\aService\x12'\n" +
 	"\x04rows\x18\x01 \x03(\v2\x13.pentad.load.v1.RowR\x04rows\x12\x19\n" +
-	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\xc6\x01\n" +
+	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\xf8\x01\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06center\x18\x01 \x01(\tR\x06center\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x1e\n" +
@@ -530,7 +547,9 @@ const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"importance\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x04R\asinceMs\x12.\n" +
 	"\x06totals\x18\x05 \x01(\v2\x16.pentad.load.v1.CountsR\x06totals\x12(\n" +
-	"\x04rate\x18\x06 \x01(\v2\x14.pentad.load.v1.RateR\x04rate\"\xec\x01\n" +
+	"\x04rate\x18\x06 \x01(\v2\x14.pentad.load.v1.RateR\x04rate\x12\x18\n" +
+	"\acluster\x18\a \x01(\tR\acluster\x12\x16\n" +
+	"\x06canary\x18\b \x01(\bR\x06canary\"\xec\x01\n" +
 	"\x06Counts\x12\x16\n" +
 	"\x06issued\x18\x01 \x01(\x04R\x06issued\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x04R\tsucceeded\x12\x16\n" +

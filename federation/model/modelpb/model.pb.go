@@ -792,9 +792,11 @@ type EndpointSlice struct {
 	LaneEndpoints []*Endpoint `protobuf:"bytes,6,rep,name=lane_endpoints,json=laneEndpoints,proto3" json:"lane_endpoints,omitempty"`
 	// dubbo holds the settings with which Dubbo's consumers call these endpoints, in the form of a URL's query. It always has the key
 	// protocol, and never a secret. Empty: no registry of Dubbo has given any. Level 5.
-	Dubbo         string `protobuf:"bytes,7,opt,name=dubbo,proto3" json:"dubbo,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Dubbo string `protobuf:"bytes,7,opt,name=dubbo,proto3" json:"dubbo,omitempty"`
+	// canary_endpoints is like lane_endpoints, for the pods of canaries. Level 5.
+	CanaryEndpoints []*Endpoint `protobuf:"bytes,8,rep,name=canary_endpoints,json=canaryEndpoints,proto3" json:"canary_endpoints,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *EndpointSlice) Reset() {
@@ -874,6 +876,13 @@ func (x *EndpointSlice) GetDubbo() string {
 		return x.Dubbo
 	}
 	return ""
+}
+
+func (x *EndpointSlice) GetCanaryEndpoints() []*Endpoint {
+	if x != nil {
+		return x.CanaryEndpoints
+	}
+	return nil
 }
 
 // Endpoint is one address that serves.
@@ -1929,7 +1938,7 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x125\n" +
 	"\bprotocol\x18\x03 \x01(\x0e2\x19.pentad.model.v1.ProtocolR\bprotocol\x128\n" +
 	"\ttransport\x18\x04 \x01(\x0e2\x1a.pentad.model.v1.TransportR\ttransport\x12!\n" +
-	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\x85\x02\n" +
+	"\fapp_protocol\x18\x05 \x01(\tR\vappProtocol\"\xcb\x02\n" +
 	"\rEndpointSlice\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x1d\n" +
 	"\n" +
@@ -1938,7 +1947,8 @@ const file_federation_model_modelpb_model_proto_rawDesc = "" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12\x16\n" +
 	"\x06origin\x18\x05 \x03(\tR\x06origin\x12@\n" +
 	"\x0elane_endpoints\x18\x06 \x03(\v2\x19.pentad.model.v1.EndpointR\rlaneEndpoints\x12\x14\n" +
-	"\x05dubbo\x18\a \x01(\tR\x05dubbo\"\xc4\x01\n" +
+	"\x05dubbo\x18\a \x01(\tR\x05dubbo\x12D\n" +
+	"\x10canary_endpoints\x18\b \x03(\v2\x19.pentad.model.v1.EndpointR\x0fcanaryEndpoints\"\xc4\x01\n" +
 	"\bEndpoint\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05ports\x18\x02 \x03(\rR\x05ports\x124\n" +
@@ -2121,23 +2131,24 @@ var file_federation_model_modelpb_model_proto_depIdxs = []int32{
 	2,  // 7: pentad.model.v1.Port.transport:type_name -> pentad.model.v1.Transport
 	13, // 8: pentad.model.v1.EndpointSlice.endpoints:type_name -> pentad.model.v1.Endpoint
 	13, // 9: pentad.model.v1.EndpointSlice.lane_endpoints:type_name -> pentad.model.v1.Endpoint
-	4,  // 10: pentad.model.v1.Endpoint.state:type_name -> pentad.model.v1.EndpointState
-	14, // 11: pentad.model.v1.Endpoint.details:type_name -> pentad.model.v1.EndpointDetails
-	28, // 12: pentad.model.v1.EndpointDetails.labels:type_name -> pentad.model.v1.EndpointDetails.LabelsEntry
-	5,  // 13: pentad.model.v1.SourceReport.state:type_name -> pentad.model.v1.SourceState
-	18, // 14: pentad.model.v1.Ownership.ranges:type_name -> pentad.model.v1.OwnedRange
-	6,  // 15: pentad.model.v1.OwnedRange.state:type_name -> pentad.model.v1.RangeState
-	7,  // 16: pentad.model.v1.StoreOrder.action:type_name -> pentad.model.v1.StoreAction
-	24, // 17: pentad.model.v1.StoreOrder.position:type_name -> pentad.model.v1.StorePosition
-	8,  // 18: pentad.model.v1.Liveness.state:type_name -> pentad.model.v1.LivenessState
-	23, // 19: pentad.model.v1.Identity.keys:type_name -> pentad.model.v1.IdentityKey
-	7,  // 20: pentad.model.v1.StoreReport.action:type_name -> pentad.model.v1.StoreAction
-	24, // 21: pentad.model.v1.StoreReport.position:type_name -> pentad.model.v1.StorePosition
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	13, // 10: pentad.model.v1.EndpointSlice.canary_endpoints:type_name -> pentad.model.v1.Endpoint
+	4,  // 11: pentad.model.v1.Endpoint.state:type_name -> pentad.model.v1.EndpointState
+	14, // 12: pentad.model.v1.Endpoint.details:type_name -> pentad.model.v1.EndpointDetails
+	28, // 13: pentad.model.v1.EndpointDetails.labels:type_name -> pentad.model.v1.EndpointDetails.LabelsEntry
+	5,  // 14: pentad.model.v1.SourceReport.state:type_name -> pentad.model.v1.SourceState
+	18, // 15: pentad.model.v1.Ownership.ranges:type_name -> pentad.model.v1.OwnedRange
+	6,  // 16: pentad.model.v1.OwnedRange.state:type_name -> pentad.model.v1.RangeState
+	7,  // 17: pentad.model.v1.StoreOrder.action:type_name -> pentad.model.v1.StoreAction
+	24, // 18: pentad.model.v1.StoreOrder.position:type_name -> pentad.model.v1.StorePosition
+	8,  // 19: pentad.model.v1.Liveness.state:type_name -> pentad.model.v1.LivenessState
+	23, // 20: pentad.model.v1.Identity.keys:type_name -> pentad.model.v1.IdentityKey
+	7,  // 21: pentad.model.v1.StoreReport.action:type_name -> pentad.model.v1.StoreAction
+	24, // 22: pentad.model.v1.StoreReport.position:type_name -> pentad.model.v1.StorePosition
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_federation_model_modelpb_model_proto_init() }
