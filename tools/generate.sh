@@ -13,10 +13,10 @@ apimachinery=k8s.io/apimachinery/pkg
 .bin/openapi-gen --output-dir crds/v1alpha1/openapi --output-pkg pentad.dev/pentad/crds/v1alpha1/openapi \
 	--output-file zz_generated.openapi.go --output-model-name-file zz_generated.model_name.go \
 	--readonly-pkg $apimachinery/apis/meta/v1 --readonly-pkg $apimachinery/runtime --readonly-pkg $apimachinery/version \
-	--readonly-pkg k8s.io/api/authentication/v1 --readonly-pkg k8s.io/api/authorization/v1 \
+	--readonly-pkg $apimachinery/util/intstr --readonly-pkg k8s.io/api/authentication/v1 --readonly-pkg k8s.io/api/authorization/v1 \
 	--report-filename /dev/null --go-header-file /dev/null \
 	./crds/v1alpha1 $apimachinery/apis/meta/v1 $apimachinery/runtime $apimachinery/version \
-	k8s.io/api/authentication/v1 k8s.io/api/authorization/v1
+	$apimachinery/util/intstr k8s.io/api/authentication/v1 k8s.io/api/authorization/v1
 
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
 go run ./cmd/pentad reference >docs/reference/cli.md

@@ -16,10 +16,28 @@ type Explanation struct {
 	Moves []StoreMove `json:"moves,omitempty"`
 	// Targets has the present state of each service in each cell that the plan moves shards to, the worst first.
 	Targets []TargetCell `json:"targets,omitempty"`
+	// Workloads has the workloads of Applications in the cells that gain shards. Those that aren't ready come first.
+	Workloads []TargetWorkload `json:"workloads,omitempty"`
 	// Obsolete says that the plan can't be approved any more: its deadline has passed, or the owners have changed.
 	Obsolete bool `json:"obsolete,omitempty"`
 	// Reopening names the stores of an aborted switchover whose old primaries have not reported that they are open again.
 	Reopening []string `json:"reopening,omitempty"`
+}
+
+// TargetWorkload is the state of one workload of an Application in a cluster that shards move to.
+type TargetWorkload struct {
+	Cells       []string `json:"cells"`
+	Cluster     string   `json:"cluster"`
+	Application string   `json:"application"`
+	Workload    string   `json:"workload"`
+	// Release is the release that the cluster reports, and LastGood the one that it must run. Each is 0 if there is none.
+	Release  int64 `json:"release"`
+	LastGood int64 `json:"lastGood"`
+	// Ready counts the ready replicas. It is nil if that is unknown. Needed is the number that the shards need after the move.
+	Ready  *int32 `json:"ready,omitempty"`
+	Needed int32  `json:"needed"`
+	// Waits says why a planned move can't begin yet. It is empty if the workload is ready.
+	Waits string `json:"waits,omitempty"`
 }
 
 // TargetCell is the state of one service in a cell that shards move to.

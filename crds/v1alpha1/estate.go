@@ -54,6 +54,17 @@ type EstateSpec struct {
 	// withdrawals limits how many clusters may be withdrawn because they are silent.
 	// +optional
 	Withdrawals Withdrawals `json:"withdrawals,omitempty"`
+	// workloads describes the custom workloads of Applications.
+	// +optional
+	Workloads *EstateWorkloads `json:"workloads,omitempty"`
+}
+
+// EstateWorkloads describes the custom workloads of Applications.
+type EstateWorkloads struct {
+	// kinds are the kinds whose replicas Pentad divides, beside those of Kubernetes itself.
+	// +optional
+	// +listType=atomic
+	Kinds []WorkloadKind `json:"kinds,omitempty"`
 }
 
 // Withdrawals says whether the endpoints of clusters are withdrawn that were silent for their onSilence.keepFor, and for how many
@@ -169,6 +180,9 @@ func ValidateEstate(estate *Estate) field.ErrorList {
 	}
 	if percent := estate.Spec.Withdrawals.MaxPercent; percent != nil && (*percent < 1 || *percent > 100) {
 		errs = append(errs, field.Invalid(path.Child("maxPercent"), *percent, "must be 1 to 100; "+stop))
+	}
+	if w := estate.Spec.Workloads; w != nil {
+		errs = append(errs, validateWorkloadKinds(field.NewPath("spec", "workloads", "kinds"), w.Kinds)...)
 	}
 	return errs
 }

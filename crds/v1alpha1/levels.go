@@ -62,6 +62,9 @@ var lateFields = map[string][]lateField{
 			return slices.ContainsFunc(o.(*TrafficShift).Spec.Checks, func(c ShiftCheck) bool { return c.MaxMeanLatency != nil })
 		}},
 	},
+	KindEstate: {
+		{5, "spec.workloads", func(o Object) bool { return o.(*Estate).Spec.Workloads != nil }},
+	},
 	KindCluster: {
 		{4, "spec.type: Kubernetes", func(o Object) bool { return o.(*Cluster).Spec.Type == ClusterKubernetes }},
 		{4, "spec.allow", func(o Object) bool { return o.(*Cluster).Spec.Allow != nil }},

@@ -31,6 +31,22 @@ func List[O Object](lookup Lookup) iter.Seq[O] {
 	}
 }
 
+// Get returns the object of type O with this name. The Lookups of servers have an index for it. With others it searches List.
+func Get[O Object](lookup Lookup, name string) (object O, ok bool) {
+	if indexed, has := lookup.(interface {
+		Object(like Object, name string) Object
+	}); has {
+		object, ok = indexed.Object(object, name).(O)
+		return object, ok
+	}
+	for found := range List[O](lookup) {
+		if found.GetName() == name {
+			return found, true
+		}
+	}
+	return object, false
+}
+
 // listOrLog is List for functions that have always accepted any Lookup. It logs an error instead of a panic.
 func listOrLog[O Object](lookup Lookup) iter.Seq[O] {
 	if _, ok := lookup.(Lister); ok {

@@ -16,6 +16,36 @@ func (in AccessRule) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Application) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Application"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ApplicationDecision) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ApplicationDecision"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ApplicationList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ApplicationList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ApplicationSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ApplicationSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ApplicationStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ApplicationStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Assignment) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Assignment"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Capacity) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Capacity"
 }
@@ -76,6 +106,11 @@ func (in ClusterList) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClusterSelector) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ClusterSelector"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClusterSpec) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ClusterSpec"
 }
@@ -111,6 +146,11 @@ func (in Decimal) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Division) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Division"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Drain) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Drain"
 }
@@ -138,6 +178,11 @@ func (in EstateSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in EstateStatus) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.EstateStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in EstateWorkloads) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.EstateWorkloads"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -178,6 +223,11 @@ func (in GatewayRoutes) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ImportancePercent) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ImportancePercent"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in JSON) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.JSON"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -251,8 +301,18 @@ func (in Outliers) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Override) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Override"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in OwnedRange) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.OwnedRange"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PatchOperation) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.PatchOperation"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -283,6 +343,11 @@ func (in PlannedLoad) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in PlannedMove) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.PlannedMove"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in PlannedStep) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.PlannedStep"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -381,8 +446,78 @@ func (in RegistryStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Release) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Release"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReleaseList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReleaseList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReleaseRef) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReleaseRef"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReleaseSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReleaseSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReleaseStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReleaseStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Removal) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Removal"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RemovalList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RemovalList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RemovalSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RemovalSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RemovalStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RemovalStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReplicaShare) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReplicaShare"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ResourceSelector) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ResourceSelector"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Retries) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Retries"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Rollout) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Rollout"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RolloutState) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RolloutState"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in RolloutStep) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.RolloutStep"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -393,6 +528,16 @@ func (in Route) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in RouteMatch) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.RouteMatch"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Scale) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Scale"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ScheduledShares) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ScheduledShares"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -591,6 +736,11 @@ func (in ValueMatch) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Variant) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Variant"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in WebhookDriver) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.WebhookDriver"
 }
@@ -598,6 +748,11 @@ func (in WebhookDriver) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Withdrawals) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Withdrawals"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in WorkloadKind) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.WorkloadKind"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -83,9 +83,7 @@ func (v View) Plan(spec v1alpha1.SwitchoverSpec) (moves []v1alpha1.PlannedMove, 
 // Deadline is the function Deadline, for controllers.
 func (View) Deadline(o *v1alpha1.Switchover) time.Time { return Deadline(o) }
 
-func (e *entry) view() View {
-	return View{revision: e.state.revision, objects: e.state.objects, ownership: e.state.ownership, members: e.state.members}
-}
+func (e *entry) view() View { return e.state.view() }
 
 // target returns the stored object that a command names.
 func (e *entry) target(kind, name, uid string) (*Object, field.ErrorList) {
@@ -125,6 +123,9 @@ func (e *entry) applyStep(u *intentpb.UpdateStatus, referenced bool) Result {
 	next := copied(stored)
 	if errs = decodeStrictly("status", u.GetStatus(), v1alpha1.Describe(stored.Kind).StatusOf(step.Proposed)); len(errs) == 0 {
 		errs = e.f.acting(stored.Kind).Step(e.view(), next.decoded, step)
+	}
+	if len(errs) == 0 && e.f.acting(stored.Kind).Finished(next.decoded) {
+		return e.delete(&intentpb.Delete{Kind: stored.Kind, Name: stored.Name, ExpectRevision: stored.Revision})
 	}
 	var created []*Object
 	if len(errs) == 0 {
@@ -171,6 +172,7 @@ func (e *entry) storeStatus(errs field.ErrorList, stored, next *Object, created 
 	e.statusUpdates = append(e.statusUpdates, next)
 	result := e.finish(e.validateSizes([]*Object{next}), nil, nil)
 	if result.OK {
+		e.tend(next)
 		for _, object := range created {
 			e.put(object, nil, false)
 		}

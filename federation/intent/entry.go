@@ -133,6 +133,7 @@ func (e *entry) finish(errs field.ErrorList, object, prev *Object) Result {
 	case object != nil:
 		added = e.put(object, prev, false)
 	case prev != nil:
+		e.succeed(prev)
 		e.remove(prev)
 	}
 	if (e.owned || e.membersMoved) && len(e.events) == 0 && !e.f.config.broken.has(brokenSilentSessions) {

@@ -77,6 +77,14 @@ var behaviours = []behaviour{
 		touched: func(a, b switchover.State) []string { return touched(a.Switchovers, b.Switchovers) },
 	},
 	{
+		kind: v1alpha1.KindRelease, reference: byController,
+		status: func(_ *entry, o v1alpha1.Object) (v1alpha1.Object, any) {
+			c := *o.(*v1alpha1.Release)
+			c.Status.ObservedGeneration = c.Generation
+			return &c, c.Status
+		},
+	},
+	{
 		kind: v1alpha1.KindEstate,
 		status: func(_ *entry, o v1alpha1.Object) (v1alpha1.Object, any) {
 			c := *o.(*v1alpha1.Estate)

@@ -41,6 +41,12 @@ func (o objects) Objects(like v1alpha1.Object) iter.Seq[v1alpha1.Object] {
 	return decoded[v1alpha1.Object](o, v1alpha1.KindOf(like))
 }
 
+// Object returns the object with this name and the Go type of like, or nil. v1alpha1.Get uses it.
+func (o objects) Object(like v1alpha1.Object, name string) v1alpha1.Object {
+	object, _ := o.get(v1alpha1.KindOf(like), name)
+	return object.Declared()
+}
+
 // find returns an object in its Go type.
 func find[T v1alpha1.Object](o objects, kind, name string) (T, bool) {
 	var none T

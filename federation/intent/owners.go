@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -54,6 +56,59 @@ func (e *entry) createOwned(owner *Object, all []*intentpb.Create, referenced bo
 		created, e.state.objects = append(created, object), e.state.with(object)
 	}
 	return created, nil
+}
+
+// byController is the reference of the kinds whose objects are tended by their owners.
+func byController(o v1alpha1.Object) string {
+	var uid types.UID
+	if owner := metav1.GetControllerOfNoCopy(o); owner != nil {
+		uid = owner.UID
+	}
+	return key(string(uid), o.GetName())
+}
+
+// tend lets the rules of a stored owner write the status of its objects, or delete those that nothing needs.
+func (e *entry) tend(owner *Object) {
+	rules := e.f.acting(owner.Kind)
+	if rules.Tend == nil {
+		return
+	}
+	view := e.view()
+	for _, kind := range slices.Sorted(maps.Keys(rules.Owns)) {
+		prefix := key(kind, key(string(owner.decoded.GetUID()), ""))
+		view.objects.references.from(prefix, func(k, name string) bool {
+			if !strings.HasPrefix(k, prefix) {
+				return false
+			}
+			stored, _ := e.state.get(kind, name)
+			next := copied(stored)
+			switch keep := rules.Tend(view, owner.decoded, next.decoded); {
+			case !keep && len(e.f.validateNotNeeded(&e.state, stored)) == 0:
+				e.remove(stored)
+			case !v1alpha1.StatusEqual(next.decoded, stored.decoded):
+				next.Value = setStatus(next.Value, v1alpha1.Describe(kind).StatusOf(next.decoded))
+				e.put(next, stored, true)
+			}
+			return true
+		})
+	}
+}
+
+// succeed creates the objects that a deleted one leaves behind. Their uids follow from its uid, so all servers get the same ones.
+func (e *entry) succeed(deleted *Object) {
+	for _, rules := range e.f.config.acting {
+		object, ok := rules.Succeed(e.view(), deleted.decoded, e.at)
+		if !ok {
+			continue
+		}
+		object.GetObjectKind().SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(rules.Name))
+		object.SetUID(types.UID(uuid.NewSHA1(uuid.Nil, []byte(key(rules.Name, string(deleted.decoded.GetUID())))).String()))
+		object.SetGeneration(1)
+		object.SetCreationTimestamp(metav1.NewTime(e.at.Truncate(time.Second)))
+		value, _ := json.Marshal(object) // the types of the API can always be encoded
+		prev, _ := e.state.get(rules.Name, object.GetName())
+		e.put(&Object{Kind: rules.Name, Name: object.GetName(), Value: value, decoded: object}, prev, false)
+	}
 }
 
 // dependent is an object whose owner the entry deletes.

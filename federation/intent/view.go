@@ -17,7 +17,7 @@ var (
 
 // View holds the objects at one revision. It never changes. Keeping one for a while costs nothing.
 type View struct {
-	revision uint64
+	revision, incarnation uint64
 	// only is the kind of the objects in the view. It is empty if the view contains all kinds.
 	only      string
 	objects   objects
@@ -27,6 +27,9 @@ type View struct {
 
 // Revision returns the view's revision.
 func (v View) Revision() uint64 { return v.revision }
+
+// Incarnation returns the incarnation of the estate as a decimal number. It is empty before the first command, and in a view of one kind.
+func (v View) Incarnation() string { return decimal(v.incarnation) }
 
 // Get returns an object.
 func (v View) Get(kind, name string) (*Object, bool) {
@@ -57,8 +60,11 @@ func (v View) Lookup() v1alpha1.Lookup {
 func (f *FSM) View() View {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	return View{revision: f.state.revision, objects: f.state.objects, ownership: f.state.ownership,
-		members: f.state.members}
+	return f.state.view()
+}
+
+func (s *state) view() View {
+	return View{revision: s.revision, incarnation: s.incarnation, objects: s.objects, ownership: s.ownership, members: s.members}
 }
 
 // Ownership returns the ownership in the view. It is empty in a view of one kind. The caller must not change it.

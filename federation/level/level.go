@@ -27,6 +27,7 @@
 //     for keepers; relays tell sidecars where the members of stores are.
 //
 // Level 5 adds:
+//   - Kinds: Application, Release and Removal, with the records Assignment, CanaryWeights and ApplicationReport. Estate.spec: workloads.
 //   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
 //     Registries. Every command may name its actor.
 //   - Switchover.spec: stores and withoutStandby. Store.status: degraded and withoutStandby. The command Resync. The hash of a Disaster's

@@ -10,6 +10,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	runtime "k8s.io/apimachinery/pkg/runtime"
+	intstr "k8s.io/apimachinery/pkg/util/intstr"
 	version "k8s.io/apimachinery/pkg/version"
 	common "k8s.io/kube-openapi/pkg/common"
 	spec "k8s.io/kube-openapi/pkg/validation/spec"
@@ -96,9 +97,16 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		runtime.RawExtension{}.OpenAPIModelName():                        schema_k8sio_apimachinery_pkg_runtime_RawExtension(ref),
 		runtime.TypeMeta{}.OpenAPIModelName():                            schema_k8sio_apimachinery_pkg_runtime_TypeMeta(ref),
 		runtime.Unknown{}.OpenAPIModelName():                             schema_k8sio_apimachinery_pkg_runtime_Unknown(ref),
+		intstr.IntOrString{}.OpenAPIModelName():                          schema_apimachinery_pkg_util_intstr_IntOrString(ref),
 		version.Info{}.OpenAPIModelName():                                schema_k8sio_apimachinery_pkg_version_Info(ref),
 		v1alpha1.Access{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Access(ref),
 		v1alpha1.AccessRule{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref),
+		v1alpha1.Application{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_Application(ref),
+		v1alpha1.ApplicationDecision{}.OpenAPIModelName():                schema_pentaddev_pentad_crds_v1alpha1_ApplicationDecision(ref),
+		v1alpha1.ApplicationList{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ApplicationList(ref),
+		v1alpha1.ApplicationSpec{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ApplicationSpec(ref),
+		v1alpha1.ApplicationStatus{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ApplicationStatus(ref),
+		v1alpha1.Assignment{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Assignment(ref),
 		v1alpha1.Capacity{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref),
 		v1alpha1.Cell{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Cell(ref),
 		v1alpha1.Center{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Center(ref),
@@ -111,17 +119,20 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClusterGateway{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterGateway(ref),
 		v1alpha1.ClusterImports{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterImports(ref),
 		v1alpha1.ClusterList{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ClusterList(ref),
+		v1alpha1.ClusterSelector{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ClusterSelector(ref),
 		v1alpha1.ClusterSpec{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref),
 		v1alpha1.ClusterStatus{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ClusterStatus(ref),
 		v1alpha1.ClusterWorkload{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ClusterWorkload(ref),
 		v1alpha1.ConsulRegistry{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ConsulRegistry(ref),
 		v1alpha1.DatabaseDriver{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_DatabaseDriver(ref),
 		v1alpha1.Decimal{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Decimal(ref),
+		v1alpha1.Division{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Division(ref),
 		v1alpha1.DroppedShare{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_DroppedShare(ref),
 		v1alpha1.Estate{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Estate(ref),
 		v1alpha1.EstateList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_EstateList(ref),
 		v1alpha1.EstateSpec{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_EstateSpec(ref),
 		v1alpha1.EstateStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref),
+		v1alpha1.EstateWorkloads{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_EstateWorkloads(ref),
 		v1alpha1.EtcdRegistry{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EtcdRegistry(ref),
 		v1alpha1.EurekaRegistry{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_EurekaRegistry(ref),
 		v1alpha1.Evacuation{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref),
@@ -129,6 +140,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Fault{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Fault(ref),
 		v1alpha1.GatewayRoutes{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref),
 		v1alpha1.ImportancePercent{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref),
+		v1alpha1.JSON{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_JSON(ref),
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
 		v1alpha1.KeySource{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref),
 		v1alpha1.Limits{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Limits(ref),
@@ -142,12 +154,15 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.OldPrimary{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OldPrimary(ref),
 		v1alpha1.OnSilence{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref),
 		v1alpha1.Outliers{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref),
+		v1alpha1.Override{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Override(ref),
 		v1alpha1.OwnedRange{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref),
+		v1alpha1.PatchOperation{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_PatchOperation(ref),
 		v1alpha1.PathMatch{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PathMatch(ref),
 		v1alpha1.PermitTerms{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PermitTerms(ref),
 		v1alpha1.PhaseTime{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_PhaseTime(ref),
 		v1alpha1.PlannedLoad{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedLoad(ref),
 		v1alpha1.PlannedMove{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedMove(ref),
+		v1alpha1.PlannedStep{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_PlannedStep(ref),
 		v1alpha1.PlannedStore{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref),
 		v1alpha1.Ramp{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Ramp(ref),
 		v1alpha1.RedisCustom{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RedisCustom(ref),
@@ -165,9 +180,25 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.RegistryPort{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RegistryPort(ref),
 		v1alpha1.RegistrySpec{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RegistrySpec(ref),
 		v1alpha1.RegistryStatus{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_RegistryStatus(ref),
+		v1alpha1.Release{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Release(ref),
+		v1alpha1.ReleaseList{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ReleaseList(ref),
+		v1alpha1.ReleaseRef{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ReleaseRef(ref),
+		v1alpha1.ReleaseSpec{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ReleaseSpec(ref),
+		v1alpha1.ReleaseStatus{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ReleaseStatus(ref),
+		v1alpha1.Removal{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Removal(ref),
+		v1alpha1.RemovalList{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RemovalList(ref),
+		v1alpha1.RemovalSpec{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RemovalSpec(ref),
+		v1alpha1.RemovalStatus{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_RemovalStatus(ref),
+		v1alpha1.ReplicaShare{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ReplicaShare(ref),
+		v1alpha1.ResourceSelector{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_ResourceSelector(ref),
 		v1alpha1.Retries{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Retries(ref),
+		v1alpha1.Rollout{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Rollout(ref),
+		v1alpha1.RolloutState{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_RolloutState(ref),
+		v1alpha1.RolloutStep{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RolloutStep(ref),
 		v1alpha1.Route{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Route(ref),
 		v1alpha1.RouteMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_RouteMatch(ref),
+		v1alpha1.Scale{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Scale(ref),
+		v1alpha1.ScheduledShares{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ScheduledShares(ref),
 		v1alpha1.ServiceBinding{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ServiceBinding(ref),
 		v1alpha1.ServicePolicy{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ServicePolicy(ref),
 		v1alpha1.ServicePolicyList{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ServicePolicyList(ref),
@@ -207,8 +238,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.UnitizationSpec{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref),
 		v1alpha1.UnitizationStatus{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_UnitizationStatus(ref),
 		v1alpha1.ValueMatch{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ValueMatch(ref),
+		v1alpha1.Variant{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Variant(ref),
 		v1alpha1.WebhookDriver{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_WebhookDriver(ref),
 		v1alpha1.Withdrawals{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_Withdrawals(ref),
+		v1alpha1.WorkloadKind{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_WorkloadKind(ref),
 		v1alpha1.ZooKeeperRegistry{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ZooKeeperRegistry(ref),
 	}
 }
@@ -3968,6 +4001,26 @@ func schema_k8sio_apimachinery_pkg_runtime_Unknown(ref common.ReferenceCallback)
 	}
 }
 
+func schema_apimachinery_pkg_util_intstr_IntOrString(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.EmbedOpenAPIDefinitionIntoV2Extension(common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "IntOrString is a type that can hold an int32 or a string.  When used in JSON or YAML marshalling and unmarshalling, it produces or consumes the inner type.  This allows you to have, for example, a JSON field that can accept a name or number.",
+				OneOf:       common.GenerateOpenAPIV3OneOfSchema(intstr.IntOrString{}.OpenAPIV3OneOfTypes()),
+				Format:      intstr.IntOrString{}.OpenAPISchemaFormat(),
+			},
+		},
+	}, common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "IntOrString is a type that can hold an int32 or a string.  When used in JSON or YAML marshalling and unmarshalling, it produces or consumes the inner type.  This allows you to have, for example, a JSON field that can accept a name or number.",
+				Type:        intstr.IntOrString{}.OpenAPISchemaType(),
+				Format:      intstr.IntOrString{}.OpenAPISchemaFormat(),
+			},
+		},
+	})
+}
+
 func schema_k8sio_apimachinery_pkg_version_Info(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4203,6 +4256,481 @@ func schema_pentaddev_pentad_crds_v1alpha1_AccessRule(ref common.ReferenceCallba
 				Required: []string{"callers"},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Application(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Application is a set of Kubernetes objects that Pentad places in clusters, scales, and rolls out step by step.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is declared by the operator.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ApplicationSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ApplicationStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.ApplicationSpec{}.OpenAPIModelName(), v1alpha1.ApplicationStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ApplicationDecision(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ApplicationDecision is the body of a POST to a subresource of an Application or a Removal.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"release": {
+						SchemaProps: spec.SchemaProps{
+							Description: "release is the number of the release that the operator has seen. If the newest is another one, the decision is refused.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason becomes a part of status.message.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ApplicationList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ApplicationList is a list of Applications.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Application{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.Application{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ApplicationSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ApplicationSpec says what runs where. A change of resources or overrides makes a new Release.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"placement": {
+						SchemaProps: spec.SchemaProps{
+							Description: "placement selects the clusters. Absent: the application runs nowhere.",
+							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
+						},
+					},
+					"division": {
+						SchemaProps: spec.SchemaProps{
+							Description: "division makes the replicas of each workload a total for the estate. Absent: each cluster runs that many.",
+							Ref:         ref(v1alpha1.Division{}.OpenAPIModelName()),
+						},
+					},
+					"overrides": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "overrides change resources for some clusters, in this order.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Override{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"rollout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "rollout says how a new release reaches the clusters. Empty: all at once.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.Rollout{}.OpenAPIModelName()),
+						},
+					},
+					"adopt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "adopt says whether agents take over objects that exist already. Empty: Never.\n\nPossible enum values:\n - `\"Always\"` takes over an object, unless it belongs to another Application.\n - `\"IfSame\"` takes over an object if that changes none of its values.\n - `\"Never\"` refuses such objects.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Always", "IfSame", "Never"},
+						},
+					},
+					"deletion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "deletion says what happens to the objects in a cluster that the application leaves. Empty: Delete.\n\nPossible enum values:\n - `\"Delete\"` deletes them, except for Namespaces, CRDs and PersistentVolumeClaims.\n - `\"Orphan\"` leaves them running.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Delete", "Orphan"},
+						},
+					},
+					"resources": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "resources are the Kubernetes objects. \"pentad pack\" writes them. A Secret must have no values, and means that it must exist.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(runtime.RawExtension{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			runtime.RawExtension{}.OpenAPIModelName(), v1alpha1.ClusterSelector{}.OpenAPIModelName(), v1alpha1.Division{}.OpenAPIModelName(), v1alpha1.Override{}.OpenAPIModelName(), v1alpha1.Rollout{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ApplicationStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ApplicationStatus has the decisions of the servers. \"pentad app show\" adds what the clusters report now.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the progress of the newest release.\n\nPossible enum values:\n - `\"Checking\"` waits for the dry runs of the clusters. None has changed yet.\n - `\"Paused\"` waits for an operator.\n - `\"RolledBack\"` has given the release up. It waits for a retry or a new release.\n - `\"RolledOut\"` has passed all steps.\n - `\"RollingBack\"` returns the clusters to the last good release.\n - `\"RollingOut\"` goes through the steps.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Checking", "Paused", "RolledBack", "RolledOut", "RollingBack", "RollingOut"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what happened last, or what the application waits for.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"release": {
+						SchemaProps: spec.SchemaProps{
+							Description: "release is the newest release.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ReleaseRef{}.OpenAPIModelName()),
+						},
+					},
+					"lastGood": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastGood is the release to which a rollback returns. It is the newest one after that has passed all steps.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ReleaseRef{}.OpenAPIModelName()),
+						},
+					},
+					"previousGood": {
+						SchemaProps: spec.SchemaProps{
+							Description: "previousGood is the good release before lastGood. A rollback of a release that has passed all steps returns to it.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ReleaseRef{}.OpenAPIModelName()),
+						},
+					},
+					"releases": {
+						SchemaProps: spec.SchemaProps{
+							Description: "releases is the highest number of a release so far.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"failure": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failure says why the newest release is Bad.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"rollout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "rollout is set while a release is on its way.",
+							Ref:         ref(v1alpha1.RolloutState{}.OpenAPIModelName()),
+						},
+					},
+					"clusters": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters says what each cluster is told to run, sorted by cluster.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Assignment{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"unconfirmed": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "unconfirmed names the clusters that the application leaves only after \"pentad app confirm\".",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"confirmed": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "confirmed names the clusters for which an operator has confirmed that.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"incarnation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "incarnation is the incarnation of the estate in which removals were last trusted. A restore begins a new one.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready, and Reconciling and Stalled as kstatus defines them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Assignment{}.OpenAPIModelName(), v1alpha1.ReleaseRef{}.OpenAPIModelName(), v1alpha1.RolloutState{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Assignment(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Assignment is what one cluster is told to do with an application.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"cluster": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cluster is the name of the Cluster.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"run": {
+						SchemaProps: spec.SchemaProps{
+							Description: "run is what the cluster runs. Absent: the agent changes nothing.",
+							Ref:         ref(v1alpha1.Variant{}.OpenAPIModelName()),
+						},
+					},
+					"partition": {
+						SchemaProps: spec.SchemaProps{
+							Description: "partition is the partition of the workloads that have one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"canary": {
+						SchemaProps: spec.SchemaProps{
+							Description: "canary runs beside run, as copies of its Deployments and changed ConfigMaps.",
+							Ref:         ref(v1alpha1.Variant{}.OpenAPIModelName()),
+						},
+					},
+					"weight": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weight is the percentage of the cluster's calls that go to the canary.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"next": {
+						SchemaProps: spec.SchemaProps{
+							Description: "next is only tried, in a dry run.",
+							Ref:         ref(v1alpha1.Variant{}.OpenAPIModelName()),
+						},
+					},
+					"pull": {
+						SchemaProps: spec.SchemaProps{
+							Description: "pull makes the agent pull the images of next, or else of run.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"query": {
+						SchemaProps: spec.SchemaProps{
+							Description: "query makes the agent run the queries of the checks.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"remove": {
+						SchemaProps: spec.SchemaProps{
+							Description: "remove takes the application out of the cluster, as spec.deletion says.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"cluster"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Variant{}.OpenAPIModelName()},
 	}
 }
 
@@ -4687,6 +5215,129 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterList(ref common.ReferenceCallb
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ClusterSelector(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClusterSelector selects Kubernetes clusters. All fields that are set must match, so the empty selector matches every cluster.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"unitization": {
+						SchemaProps: spec.SchemaProps{
+							Description: "unitization selects the clusters of all its cells.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"units": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "units selects the clusters of the cells of these units.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"cells": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "cells selects the clusters of these cells, such as rz01.hz-a.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"regions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "regions selects the clusters in these regions.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"centers": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "centers selects the clusters in these centers.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"names": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "names selects Clusters by name.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"clusters": {
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters selects Clusters by label.",
+							Ref:         ref(metav1.LabelSelector{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.LabelSelector{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4969,6 +5620,83 @@ func schema_pentaddev_pentad_crds_v1alpha1_Decimal(ref common.ReferenceCallback)
 	})
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Division(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Division says how replicas are divided among clusters.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"shares": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "shares gives each cluster the first entry that matches it, or no replicas. Empty: the weights are the shards that each cluster serves if placement has units, and otherwise equal.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ReplicaShare{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"standby": {
+						SchemaProps: spec.SchemaProps{
+							Description: "standby is what a standby cell runs in addition to the total: a percentage of what it would run if active, such as 20%, or a number of replicas. Absent: 100%.",
+							Ref:         ref(intstr.IntOrString{}.OpenAPIModelName()),
+						},
+					},
+					"rebalance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "rebalance moves running replicas until the weights are met.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"coverAfter": {
+						SchemaProps: spec.SchemaProps{
+							Description: "coverAfter is how long a cluster may be silent before the others run its replicas in addition. Absent: they never do.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"schedule": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "schedule replaces shares at some times of each day.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ScheduledShares{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"timeZone": {
+						SchemaProps: spec.SchemaProps{
+							Description: "timeZone is the zone of schedule, such as Asia/Shanghai.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), intstr.IntOrString{}.OpenAPIModelName(), v1alpha1.ReplicaShare{}.OpenAPIModelName(), v1alpha1.ScheduledShares{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_DroppedShare(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5110,11 +5838,17 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateSpec(ref common.ReferenceCallba
 							Ref:         ref(v1alpha1.Withdrawals{}.OpenAPIModelName()),
 						},
 					},
+					"workloads": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workloads describes the custom workloads of Applications.",
+							Ref:         ref(v1alpha1.EstateWorkloads{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Withdrawals{}.OpenAPIModelName()},
+			v1alpha1.EstateWorkloads{}.OpenAPIModelName(), v1alpha1.Withdrawals{}.OpenAPIModelName()},
 	}
 }
 
@@ -5158,6 +5892,39 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref common.ReferenceCall
 		},
 		Dependencies: []string{
 			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_EstateWorkloads(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "EstateWorkloads describes the custom workloads of Applications.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kinds": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "kinds are the kinds whose replicas Pentad divides, beside those of Kubernetes itself.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.WorkloadKind{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.WorkloadKind{}.OpenAPIModelName()},
 	}
 }
 
@@ -5456,6 +6223,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref common.Referenc
 					},
 				},
 				Required: []string{"importance", "percent"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_JSON(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "JSON is any JSON value: a text, a number, a Boolean, a list or an object.",
+				Type:        v1alpha1.JSON{}.OpenAPISchemaType(),
+				Format:      v1alpha1.JSON{}.OpenAPISchemaFormat(),
 			},
 		},
 	}
@@ -5985,6 +6764,54 @@ func schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref common.ReferenceCallback
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Override(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Override changes resources for some clusters.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"in": {
+						SchemaProps: spec.SchemaProps{
+							Description: "in selects the clusters.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
+						},
+					},
+					"target": {
+						SchemaProps: spec.SchemaProps{
+							Description: "target selects at least one of the resources.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ResourceSelector{}.OpenAPIModelName()),
+						},
+					},
+					"patch": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "patch is a JSON Patch (RFC 6902).",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.PatchOperation{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"in", "target", "patch"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ClusterSelector{}.OpenAPIModelName(), v1alpha1.PatchOperation{}.OpenAPIModelName(), v1alpha1.ResourceSelector{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6063,6 +6890,51 @@ func schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref common.ReferenceCallba
 				Required: []string{"from", "to", "unit", "cells", "state", "since"},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_PatchOperation(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PatchOperation is one operation of a JSON Patch.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"op": {
+						SchemaProps: spec.SchemaProps{
+							Description: "op is add, remove, replace, move, copy or test.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"path": {
+						SchemaProps: spec.SchemaProps{
+							Description: "path is a JSON Pointer, such as /spec/template/spec/priorityClassName.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"from": {
+						SchemaProps: spec.SchemaProps{
+							Description: "from is the source of move and copy.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"value": {
+						SchemaProps: spec.SchemaProps{
+							Description: "value is the operand of add, replace and test.",
+							Ref:         ref(v1alpha1.JSON{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"op", "path"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.JSON{}.OpenAPIModelName()},
 	}
 }
 
@@ -6280,6 +7152,118 @@ func schema_pentaddev_pentad_crds_v1alpha1_PlannedMove(ref common.ReferenceCallb
 				Required: []string{"unitization", "from", "to", "unit", "cells", "toUnit", "toCells"},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_PlannedStep(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "PlannedStep is a step with its clusters.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"in": {
+						SchemaProps: spec.SchemaProps{
+							Description: "in selects the clusters.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
+						},
+					},
+					"traffic": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "traffic has rising percentages of each cluster's calls for the new release, which runs beside the old one. [0, 100] is blue-green.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"partitions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "partitions has falling partitions for StatefulSets and other workloads with that field. Partition 0 follows the last.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"soak": {
+						SchemaProps: spec.SchemaProps{
+							Description: "soak is how long the checks watch each percentage or partition, or else the step, after its pods are ready.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"approval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approval makes the step wait for \"pentad app approve\" before it changes anything.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"clusters": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters are the clusters that it selected.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"skipped": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "skipped are those that were silent when it passed.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"in"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.ClusterSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -7127,6 +8111,573 @@ func schema_pentaddev_pentad_crds_v1alpha1_RegistryStatus(ref common.ReferenceCa
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Release(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Release is one version of the resources and overrides of an Application. Only servers write it. Its name is APPLICATION-NUMBER.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec can't be changed.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ReleaseSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ReleaseStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.ReleaseSpec{}.OpenAPIModelName(), v1alpha1.ReleaseStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ReleaseList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReleaseList is a list of Releases.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Release{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.Release{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ReleaseRef(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReleaseRef names a Release of an application.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number is the Release's spec.number.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"digest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "digest is the Release's spec.digest.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ReleaseSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReleaseSpec is the content of a Release.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"application": {
+						SchemaProps: spec.SchemaProps{
+							Description: "application is the name of the Application.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number counts the application's releases, from 1.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"digest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "digest is the SHA-256 of the uncompressed content, in hex.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"content": {
+						SchemaProps: spec.SchemaProps{
+							Description: "content has the resources and overrides as JSON, compressed by gzip.",
+							Type:        []string{"string"},
+							Format:      "byte",
+						},
+					},
+				},
+				Required: []string{"application", "number", "digest", "content"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ReleaseStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReleaseStatus is the observed part of a Release.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"verdict": {
+						SchemaProps: spec.SchemaProps{
+							Description: "verdict is empty unless a rollout has ended.\n\nPossible enum values:\n - `\"Bad\"` was taken back.\n - `\"Good\"` has passed all steps.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Bad", "Good"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message gives the reason.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready, which is True for a Good release.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Removal(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Removal is what a deleted Application leaves behind until its objects are gone from every cluster. Deleting it keeps them.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is written by Pentad, and can't be changed.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RemovalSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.RemovalStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.RemovalSpec{}.OpenAPIModelName(), v1alpha1.RemovalStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RemovalList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RemovalList is a list of Removals.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Removal{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.Removal{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RemovalSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RemovalSpec says what is removed, and when.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"application": {
+						SchemaProps: spec.SchemaProps{
+							Description: "application is the name of the deleted Application.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid was its uid.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"after": {
+						SchemaProps: spec.SchemaProps{
+							Description: "after is when the objects go.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"deletion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "deletion was its spec.deletion.\n\nPossible enum values:\n - `\"Delete\"` deletes them, except for Namespaces, CRDs and PersistentVolumeClaims.\n - `\"Orphan\"` leaves them running.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Delete", "Orphan"},
+						},
+					},
+				},
+				Required: []string{"application", "uid", "after"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RemovalStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RemovalStatus is the progress of a Removal.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"waiting": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "waiting names the clusters that haven't been told yet.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"removing": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "removing names the clusters that have been told, and haven't finished.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"confirmedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "confirmedBy is the operator who ended the wait.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"incarnation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "incarnation is the incarnation of the estate at the deletion or the last confirmation. After a restore, the removal waits for a confirmation.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says what the removal waits for.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready, which is never True: a finished Removal is deleted.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ReplicaShare(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReplicaShare is the part of the replicas that each selected cluster gets.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"in": {
+						SchemaProps: spec.SchemaProps{
+							Description: "in selects the clusters.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
+						},
+					},
+					"target": {
+						SchemaProps: spec.SchemaProps{
+							Description: "target limits the entry to some workloads. Absent: it is for all.",
+							Ref:         ref(v1alpha1.ResourceSelector{}.OpenAPIModelName()),
+						},
+					},
+					"weight": {
+						SchemaProps: spec.SchemaProps{
+							Description: "weight is the cluster's weight. Absent: 1.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"min": {
+						SchemaProps: spec.SchemaProps{
+							Description: "min is the number of replicas that the cluster gets first, while the total lasts.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"max": {
+						SchemaProps: spec.SchemaProps{
+							Description: "max is the highest number of replicas.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"in"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ClusterSelector{}.OpenAPIModelName(), v1alpha1.ResourceSelector{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ResourceSelector(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ResourceSelector selects among the resources of an application. An empty field matches all.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group is the API group, such as apps.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "kind is the kind, such as Deployment.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"namespace": {
+						SchemaProps: spec.SchemaProps{
+							Description: "namespace is the object's namespace.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the object's name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_Retries(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -7166,6 +8717,211 @@ func schema_pentaddev_pentad_crds_v1alpha1_Retries(ref common.ReferenceCallback)
 				Required: []string{"count"},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Rollout(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Rollout says how a new release reaches the clusters.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"steps": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "steps run one after another. A cluster belongs to the first that selects it. Clusters that no step selects come last.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.RolloutStep{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"checks": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "checks judge each step. If one is bad, all clusters return to the last good release. If one is unknown, the step waits. In a query, $release, $track and $cluster are replaced.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftCheck{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"deadline": {
+						SchemaProps: spec.SchemaProps{
+							Description: "deadline limits each wait of a step, except for soak and approval. Pods that aren't ready by then make the release Bad; missing evidence pauses the rollout. Absent: 10m.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.RolloutStep{}.OpenAPIModelName(), v1alpha1.ShiftCheck{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RolloutState(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RolloutState is the position of a rollout.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"steps": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "steps were fixed when the rollout began.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.PlannedStep{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"step": {
+						SchemaProps: spec.SchemaProps{
+							Description: "step is the index of the present step.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"stage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stage is the index in its traffic or partitions.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"activity": {
+						SchemaProps: spec.SchemaProps{
+							Description: "activity is what the stage is doing.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"since": {
+						SchemaProps: spec.SchemaProps{
+							Description: "since is when that began.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"approvedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approvedBy is who approved the present step.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"paused": {
+						SchemaProps: spec.SchemaProps{
+							Description: "paused says why the rollout waits for \"pentad app resume\".",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName(), v1alpha1.PlannedStep{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_RolloutStep(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "RolloutStep gives a release to some clusters.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"in": {
+						SchemaProps: spec.SchemaProps{
+							Description: "in selects the clusters.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
+						},
+					},
+					"traffic": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "traffic has rising percentages of each cluster's calls for the new release, which runs beside the old one. [0, 100] is blue-green.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"partitions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "partitions has falling partitions for StatefulSets and other workloads with that field. Partition 0 follows the last.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"soak": {
+						SchemaProps: spec.SchemaProps{
+							Description: "soak is how long the checks watch each percentage or partition, or else the step, after its pods are ready.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"approval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approval makes the step wait for \"pentad app approve\" before it changes anything.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"in"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.ClusterSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -7313,6 +9069,107 @@ func schema_pentaddev_pentad_crds_v1alpha1_RouteMatch(ref common.ReferenceCallba
 		},
 		Dependencies: []string{
 			v1alpha1.PathMatch{}.OpenAPIModelName(), v1alpha1.ValueMatch{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Scale(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Scale is the size of a workload.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"workload": {
+						SchemaProps: spec.SchemaProps{
+							Description: "workload is KIND.GROUP/NAMESPACE/NAME, such as Deployment.apps/shop/orders.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"replicas": {
+						SchemaProps: spec.SchemaProps{
+							Description: "replicas is the number of replicas, or the minimum of the workload's HorizontalPodAutoscaler.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"max": {
+						SchemaProps: spec.SchemaProps{
+							Description: "max is the maximum of that autoscaler, or 0 without one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"lent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lent is what the cluster ran before its center was drained. It gets these replicas back afterwards.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"full": {
+						SchemaProps: spec.SchemaProps{
+							Description: "full says that the cluster has no room for the share that a schedule gives it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"workload", "replicas"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ScheduledShares(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ScheduledShares are the shares for a part of the day.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"from": {
+						SchemaProps: spec.SchemaProps{
+							Description: "from is the local time at which they begin, such as \"22:00\".",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"to": {
+						SchemaProps: spec.SchemaProps{
+							Description: "to is the local time at which they end. It may be on the next day.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"shares": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "shares replaces division.shares.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ReplicaShare{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"from", "to", "shares"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.ReplicaShare{}.OpenAPIModelName()},
 	}
 }
 
@@ -10017,6 +11874,72 @@ func schema_pentaddev_pentad_crds_v1alpha1_ValueMatch(ref common.ReferenceCallba
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_Variant(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Variant is a release as one cluster gets it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number is the Release's spec.number.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"digest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "digest is the Release's spec.digest.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"overrides": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "overrides has the indexes of the release's overrides that apply.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"scales": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "scales replace the declared replicas of these workloads.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Scale{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Scale{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_WebhookDriver(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -10078,6 +12001,57 @@ func schema_pentaddev_pentad_crds_v1alpha1_Withdrawals(ref common.ReferenceCallb
 						},
 					},
 				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_WorkloadKind(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "WorkloadKind says where a custom kind of workload has its fields. Each path is a JSON Pointer.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group is the API group, such as apps.kruise.io.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "kind is the kind, such as CloneSet.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"replicas": {
+						SchemaProps: spec.SchemaProps{
+							Description: "replicas is the path of the number of replicas. Empty: /spec/replicas.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"readyReplicas": {
+						SchemaProps: spec.SchemaProps{
+							Description: "readyReplicas is the path of the number of ready replicas. Empty: /status/readyReplicas.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"partition": {
+						SchemaProps: spec.SchemaProps{
+							Description: "partition is the path of the number of pods that keep the old template. Empty: the kind has none.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"group", "kind"},
 			},
 		},
 	}

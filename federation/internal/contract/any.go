@@ -11,14 +11,18 @@ import (
 	"pentad.dev/pentad/federation/feed"
 )
 
-// Any is a Kind without its Go type, so that one list can hold all kinds. None of its functions is nil.
+// Any is a Kind without its Go type, so that one list can hold all kinds. Of its functions, only Tend and Reported may be nil.
 type Any = Kind[v1alpha1.Object]
 
 // Any returns k for the list of kinds.
 func (k Kind[O]) Any() *Any {
 	var none O
+	var tend func(View, v1alpha1.Object, v1alpha1.Object) bool
+	if k.Tend != nil {
+		tend = func(v View, owner, owned v1alpha1.Object) bool { return k.Tend(v, owner.(O), owned) }
+	}
 	return &Any{
-		Name: v1alpha1.KindOf(none), Owns: k.Owns, Watches: k.Watches, Report: k.Report,
+		Name: v1alpha1.KindOf(none), Owns: k.Owns, Watches: k.Watches, Report: k.Report, Reported: k.Reported,
 		Admit: func(v View, object, old v1alpha1.Object, at time.Time) field.ErrorList {
 			if k.Admit == nil {
 				return nil
@@ -40,6 +44,14 @@ func (k Kind[O]) Any() *Any {
 				return field.ErrorList{field.Invalid(field.NewPath("action"), action.Name, "this kind has no actions")}
 			}
 			return k.Act(v, object.(O), action)
+		},
+		Tend:     tend,
+		Finished: func(object v1alpha1.Object) bool { return k.Finished != nil && k.Finished(object.(O)) },
+		Succeed: func(v View, deleted v1alpha1.Object, at time.Time) (v1alpha1.Object, bool) {
+			if k.Succeed == nil {
+				return nil, false
+			}
+			return k.Succeed(v, deleted, at)
 		},
 		Records: func(object v1alpha1.Object) []feed.Change {
 			if k.Records == nil || object == nil {

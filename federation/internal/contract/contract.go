@@ -33,6 +33,14 @@ type Kind[O v1alpha1.Object] struct {
 	Own func(v View, owner O, owned v1alpha1.Object) (approver string, errs field.ErrorList)
 	// Act carries out an action of the description. If it leaves the status as it is, nothing is written.
 	Act func(v View, object O, action Action) field.ErrorList
+	// Tend runs after each step or action that changes owner, for a copy of each object that it controlled before. It may write the
+	// copy's status. If it returns false, the same entry deletes the object. Tend may be nil.
+	Tend func(v View, owner O, owned v1alpha1.Object) (keep bool)
+	// Finished reports whether a step has ended the object's work. Then the same entry deletes it. Finished may be nil.
+	Finished func(O) bool
+	// Succeed is called for each deleted object of another kind. It may return an object with a name, a spec and a status, which the
+	// same entry creates. Succeed may be nil.
+	Succeed func(v View, deleted v1alpha1.Object, at time.Time) (O, bool)
 	// Records returns the object's records in the intent feed. It may be nil.
 	Records func(O) []feed.Change
 	// Owns has the kinds of the objects that steps may create, and what happens to them when the owner is deleted.
@@ -45,6 +53,8 @@ type Kind[O v1alpha1.Object] struct {
 	Watches []string
 	// Report is a kind of record in the agents' reports, or empty. A change of one reconciles the object that its key names.
 	Report string
+	// Reported returns the name of the object that the key of a report is about. Nil: the key is the name.
+	Reported func(key string) string
 
 	// Name is the name of the kind. Any sets it.
 	Name string
@@ -63,6 +73,8 @@ const (
 // View is the replicated state at one revision. Callers must not change what it returns.
 type View interface {
 	Revision() uint64
+	// Incarnation is a decimal number that changes when the estate is restored from a backup.
+	Incarnation() string
 	Lookup() v1alpha1.Lookup
 	Ownership() switchover.State
 	// Plan returns the shards and the stores that a switchover would move now.
