@@ -58,16 +58,12 @@ func (w *Watch) judgeService(r *run, check v1alpha1.ShiftCheck, name string, tot
 	for center, calls := range totals {
 		recent = recent.add(calls.since(h.long.older[center]))
 	}
-	var by criterion
+	by := criterionOf(check, w.broken)
 	if check.MaxMeanLatency != nil {
-		by = func(calls, control Calls) (Verdict, bool) {
-			return judgeLatency(calls, control, check.MaxMeanLatency.Duration)
-		}
 		if r.state.Phase == v1alpha1.ShiftPreparing && recent.Timed == 0 { // like a query, the check must work before the first step
 			unknown("%s: %s", name, noLatency)
 		}
 	} else {
-		by = errorsAtMost(check.MaxErrorPercent.Float(), w.broken)
 		if recent.Failed = totals[noCenter].since(h.long.older[noCenter]).Failed; recent.percent() > check.MaxErrorPercent.Float() {
 			unknown("%s: lately, %.3g %% of %d calls found no endpoint: see `pentad service show %[1]s`", name, recent.percent(), recent.Ended)
 		}
@@ -77,6 +73,16 @@ func (w *Watch) judgeService(r *run, check v1alpha1.ShiftCheck, name string, tot
 		all = append(all, Verdict{of.Is, fmt.Sprintf("%s in %s: %s", name, center, of.Why)})
 	}
 	return all
+}
+
+// criterionOf returns the criterion of a check without a query.
+func criterionOf(check v1alpha1.ShiftCheck, broken breakage) criterion {
+	if check.MaxMeanLatency == nil {
+		return errorsAtMost(check.MaxErrorPercent.Float(), broken)
+	}
+	return func(calls, control Calls) (Verdict, bool) {
+		return judgeLatency(calls, control, check.MaxMeanLatency.Duration)
+	}
 }
 
 // gained returns the centers that the shift has given more load, sorted: those with ready instances, and those without.

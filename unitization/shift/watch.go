@@ -132,21 +132,36 @@ func (w *Watch) noteResults(o *v1alpha1.TrafficShift, sample Sample) {
 		if h == nil {
 			h = &queryHistory{Result: result}
 		}
-		if kept[key] = h; result.Round == h.Round {
-			continue
-		}
-		h.Result, h.arrived = result, sample.Now
-		switch {
-		case result.Error != "":
-			h.unsteady, h.outsideRounds = sample.Now, 0
-		case outside(o.Spec.Checks[result.Check], result.Value) > 0:
-			h.unsteady = sample.Now
-			h.outsideRounds++
-		default:
-			h.outsideRounds = 0
-		}
+		h.note(o.Spec.Checks[result.Check], result, sample.Now)
+		kept[key] = h
 	}
 	w.queries = kept
+}
+
+// note takes a result, if it is of a new round.
+func (h *queryHistory) note(check v1alpha1.ShiftCheck, result Result, now time.Time) {
+	if result.Round == h.Round {
+		return
+	}
+	h.Result, h.arrived = result, now
+	switch {
+	case result.Error != "":
+		h.unsteady, h.outsideRounds = now, 0
+	case outside(check, result.Value) > 0:
+		h.unsteady = now
+		h.outsideRounds++
+	default:
+		h.outsideRounds = 0
+	}
+}
+
+// reading sums up the results. every is the time between two rounds.
+func (h *queryHistory) reading(now time.Time, every, steadyAfter time.Duration) reading {
+	r := reading{problem: h.Error, value: h.Value, outsideRounds: h.outsideRounds, steady: now.Sub(h.unsteady) >= steadyAfter}
+	if now.Sub(h.arrived) > (badRounds+1)*every {
+		r.problem = fmt.Sprintf("cluster %s has reported no new result", h.Cluster)
+	}
+	return r
 }
 
 // readings returns the reading of each center. Of several clusters, the worst one with a value counts.
@@ -158,10 +173,7 @@ func (w *Watch) readings(o *v1alpha1.TrafficShift, check int, now time.Time) map
 		}
 		h := w.queries[key]
 		// A center that has just gained its first calls had no value until the query's own window had some. So half a hold is enough.
-		r := reading{problem: h.Error, value: h.Value, outsideRounds: h.outsideRounds, steady: now.Sub(h.unsteady) >= o.Spec.Ramp.HoldFor()/2}
-		if now.Sub(h.arrived) > (badRounds+1)*QueryInterval(&o.Spec) {
-			r.problem = fmt.Sprintf("cluster %s has reported no new result", h.Cluster)
-		}
+		r := h.reading(now, QueryInterval(&o.Spec), o.Spec.Ramp.HoldFor()/2)
 		other, ok := all[h.Center]
 		if !ok || r.problem == "" && (other.problem != "" || r.outsideRounds > other.outsideRounds || !r.steady && other.steady) {
 			all[h.Center] = r

@@ -1,0 +1,199 @@
+package application
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/unitization/shift"
+)
+
+const (
+	// reportLag is how long load reports may still contain calls from before a soak, at the default interval of relays.
+	reportLag = 10 * time.Second
+	// queryEvery is the longest time between two rounds of an agent's queries.
+	queryEvery = 15 * time.Second
+)
+
+// checker judges the soaks of one application. It remembers the present one only. A new leader collects its own evidence.
+type checker struct {
+	loads    contract.Loads
+	since    time.Time
+	services map[string]*serviceCalls
+	queries  map[checkedQuery]*shift.QueryTrial
+}
+
+type checkedQuery struct {
+	cluster, text string
+	check         int
+}
+
+func newChecker(env contract.Env) *checker { return &checker{loads: env.Loads} }
+
+// judge applies the checks to the clusters of a soak that began at since. If it returns neither good nor bad, evidence is missing.
+func (c *checker) judge(app *v1alpha1.Application, clusters []string, reports map[string]application.Report, since, now time.Time) (good, bad bool, why string) {
+	if c.services == nil || !c.since.Equal(since) {
+		c.since, c.services, c.queries = since, map[string]*serviceCalls{}, map[checkedQuery]*shift.QueryTrial{}
+	}
+	s := newSubject(app, clusters, reports)
+	if len(s.assignments) == 0 {
+		return false, false, "no cluster of the step has reported"
+	}
+	for _, name := range s.services {
+		if c.services[name] == nil || now.Sub(since) <= reportLag {
+			c.services[name] = &serviceCalls{last: c.loads.Service(name), each: map[load.Track]*shift.Trial{}}
+		} else {
+			c.services[name].count(c.loads.Service(name), s, now)
+		}
+	}
+	verdict := shift.Verdict{Is: shift.Good}
+	for i, check := range slices.Backward(app.Spec.Rollout.Checks) {
+		var of shift.Verdict
+		if check.Query != "" {
+			of = c.judgeQuery(app, i, s, reports, now)
+		} else {
+			of = c.judgeCalls(check, s)
+		}
+		verdict = shift.Worst(verdictOn(fmt.Sprintf("spec.rollout.checks[%d]", i), of), verdict)
+	}
+	return verdict.Is == shift.Good, verdict.Is == shift.Bad, verdict.Why
+}
+
+// subject is what a soak judges.
+type subject struct {
+	assignments []v1alpha1.Assignment
+	services    []string
+	// changed are the tracks under test, and control those that run another release.
+	changed, control []load.Track
+	// idle is true while the canaries get no calls on purpose, and a later percentage will give them some.
+	idle bool
+}
+
+func newSubject(app *v1alpha1.Application, clusters []string, reports map[string]application.Report) (s subject) {
+	if r := app.Status.Rollout; r != nil && int(r.Step) < len(r.Steps) {
+		traffic := r.Steps[r.Step].Traffic
+		s.idle = int(r.Stage)+1 < len(traffic) && traffic[r.Stage] == 0
+	}
+	for _, a := range app.Status.Clusters {
+		judged := slices.Contains(clusters, a.Cluster)
+		if judged {
+			s.assignments, s.services = append(s.assignments, a), append(s.services, reports[a.Cluster].Services...)
+			s.changed = append(s.changed, load.Track{Cluster: a.Cluster, Canary: a.Canary != nil})
+			s.idle = s.idle && a.Canary != nil
+		}
+		if a.Run != nil && a.Run.Digest != app.Status.Release.Digest && (!judged || a.Canary != nil) {
+			s.control = append(s.control, load.Track{Cluster: a.Cluster})
+		}
+	}
+	slices.Sort(s.services)
+	s.services = slices.Compact(s.services)
+	return s
+}
+
+func (c *checker) judgeQuery(app *v1alpha1.Application, check int, s subject, reports map[string]application.Report, now time.Time) shift.Verdict {
+	var all []shift.Verdict
+	for _, a := range s.assignments {
+		report, key := reports[a.Cluster], checkedQuery{a.Cluster, application.OrderOf(app, a).Queries[check], check}
+		at := slices.IndexFunc(report.Results, func(r application.Result) bool { return r.Query == key.text })
+		if at < 0 {
+			all = append(all, noEvidence("cluster %s has reported no result yet: its agent needs a Prometheus", a.Cluster))
+			continue
+		}
+		result := shift.Result{Cluster: a.Cluster, Round: report.Round, Value: report.Results[at].Value, Error: report.Results[at].Error}
+		if math.IsNaN(result.Value) || math.IsInf(result.Value, 0) {
+			result.Error = fmt.Sprintf("the query gives %g", result.Value)
+		}
+		if c.queries[key] == nil {
+			c.queries[key] = &shift.QueryTrial{}
+		}
+		all = append(all, c.queries[key].Judge(app.Spec.Rollout.Checks[check], result, now, queryEvery))
+	}
+	return shift.Worst(all...)
+}
+
+// judgeCalls judges each service that has had calls. Many applications also have a Service that no data plane calls.
+func (c *checker) judgeCalls(check v1alpha1.ShiftCheck, s subject) shift.Verdict {
+	if s.idle {
+		return shift.Verdict{Is: shift.Good, Why: "not judged at 0 %"}
+	}
+	if len(s.services) == 0 {
+		return noEvidence("the application has no Service whose calls could be judged: use a query")
+	}
+	var all []shift.Verdict
+	for _, name := range s.services {
+		for _, v := range c.services[name].judge(check, s.changed) {
+			all = append(all, verdictOn(name, v))
+		}
+	}
+	if len(all) == 0 {
+		return noEvidence("no Envoy or gRPC library has reported a call to the new release yet: see `pentad service show %s`", s.services[0])
+	}
+	return shift.Worst(all...)
+}
+
+// serviceCalls has the calls to one service during a soak.
+type serviceCalls struct {
+	last load.Load
+	// together has the calls to all changed tracks, and each those to one of them.
+	together shift.Trial
+	each     map[load.Track]*shift.Trial
+	// ended counts the calls in the whole estate, and lost those of them that found no endpoint.
+	ended, lost uint64
+}
+
+// count adds the calls that were reported since the last load.
+func (c *serviceCalls) count(latest load.Load, s subject, now time.Time) {
+	added := func(tracks ...load.Track) shift.Calls {
+		var n load.Counts
+		for _, t := range tracks {
+			n = n.Add(latest.Tracks[t].Sub(c.last.Tracks[t]))
+		}
+		return shift.Calls{Ended: n.Succeeded + n.Failed, Failed: n.Failed, Issued: n.Issued, Timed: n.Latency.Count, Seconds: n.Latency.Sum}
+	}
+	control := added(s.control...)
+	c.together.Add(now, added(s.changed...), control)
+	for _, t := range s.changed {
+		if c.each[t] == nil {
+			c.each[t] = &shift.Trial{}
+		}
+		c.each[t].Add(now, added(t), control)
+	}
+	unsent := func(k load.Key) bool { return k.Center == "" }
+	c.ended += latest.Total(nil).Sub(c.last.Total(nil)).Ended()
+	c.lost += latest.Total(unsent).Sub(c.last.Total(unsent)).Failed
+	c.last = latest
+}
+
+// judge takes the tracks together, so that a standby cluster without calls holds nothing up. One bad track is still bad.
+func (c *serviceCalls) judge(check v1alpha1.ShiftCheck, changed []load.Track) (all []shift.Verdict) {
+	if !c.last.Known {
+		all = append(all, noEvidence("the load is unknown: %s", c.last.Why))
+	}
+	if check.MaxErrorPercent != nil && 100*float64(c.lost) > check.MaxErrorPercent.Float()*float64(c.ended) {
+		all = append(all, noEvidence("%d of %d calls found no endpoint", c.lost, c.ended))
+	}
+	for _, t := range changed {
+		if trial := c.each[t]; trial != nil {
+			if v := trial.Judge(check); v.Is == shift.Bad {
+				all = append(all, verdictOn("cluster "+t.Cluster, v))
+			}
+		}
+	}
+	if c.together.Called() {
+		all = append(all, c.together.Judge(check))
+	}
+	return all
+}
+
+func noEvidence(format string, a ...any) shift.Verdict {
+	return shift.Verdict{Is: shift.Unknown, Why: fmt.Sprintf(format, a...)}
+}
+
+func verdictOn(what string, v shift.Verdict) shift.Verdict {
+	return shift.Verdict{Is: v.Is, Why: what + ": " + v.Why}
+}
