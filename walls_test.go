@@ -96,6 +96,7 @@ var heavy = map[string][]string{
 	"github.com/hashicorp/raft-wal":           {"federation/consensus"},
 	"k8s.io/apiserver":                        {"federation/apiserver"},
 	"k8s.io/client-go":                        {"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
+	"sigs.k8s.io/kubefed/pkg/controller":      {"federation/application/placement"},
 	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
 	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill"},
 	"github.com/miekg/dns":                    {"agents/dns"},
