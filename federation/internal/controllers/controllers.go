@@ -3,6 +3,7 @@ package controllers
 
 import (
 	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/federation/internal/controllers/application"
 	"pentad.dev/pentad/federation/internal/controllers/registry"
 	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
 )
@@ -12,5 +13,6 @@ func All() []*contract.Any {
 	return []*contract.Any{
 		trafficshift.Kind.Any(),
 		registry.Kind.Any(),
+		application.Kind.Any(),
 	}
 }

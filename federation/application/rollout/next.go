@@ -1,0 +1,172 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// run is one call of Next.
+type run struct {
+	World
+	watch   *Watch
+	app     *v1alpha1.Application
+	members []*member
+	// status is the next status.
+	status *v1alpha1.ApplicationStatus
+	// stalled is the reason why a person is needed, or empty.
+	stalled string
+}
+
+// Next returns the status that follows. If its field releases has grown, the caller must create that Release in the same entry. The caller
+// may drop the result, and must never change app. Times must not go back.
+func (w *Watch) Next(app *v1alpha1.Application, world World) *v1alpha1.ApplicationStatus {
+	r := &run{World: world, watch: w, app: app, members: w.members(app, world), status: app.Status.DeepCopy()}
+	w.followWeights(r.members, world)
+	if r.status.Incarnation != r.Incarnation && !r.unchangedSinceBackup() {
+		r.awaitTrust()
+		return r.status
+	}
+	r.status.Incarnation = r.Incarnation
+	if !r.followSpec() && r.status.Rollout != nil {
+		r.advance()
+	}
+	r.status.Clusters = nil
+	for _, m := range r.members {
+		if m.Placed || m.has.Run != nil || m.has.Remove && (m.evidence == nil || !m.evidence.Removed) {
+			r.status.Clusters = append(r.status.Clusters, r.assign(m))
+		}
+	}
+	r.conclude(r.leave())
+	return r.status
+}
+
+// Decides reports whether next differs from old in more than its message and conditions.
+func Decides(old, next v1alpha1.ApplicationStatus) bool {
+	next.Message, next.Conditions = old.Message, old.Conditions
+	return !same(old, next)
+}
+
+// same compares two values as the API does: an empty list equals none. The first comparison is only faster.
+func same[T any](a, b T) bool { return reflect.DeepEqual(a, b) || equality.Semantic.DeepEqual(a, b) }
+
+// followSpec makes the spec's content the newest release, and reports whether that has changed.
+func (r *run) followSpec() bool {
+	s := r.status
+	changed := r.Digest != "" && r.Digest != s.Release.Digest
+	if changed && s.Phase == v1alpha1.ApplicationRollingBack && slices.ContainsFunc(r.members, r.ahead) {
+		return false // an operator's rollback must reach the Assignments before a new release replaces it
+	}
+	s.ObservedGeneration = r.app.Generation
+	switch {
+	case !changed:
+	case r.Digest == s.LastGood.Digest:
+		s.Release, s.Phase, s.Rollout, s.Failure = s.LastGood, v1alpha1.ApplicationRollingBack, nil, ""
+	default:
+		s.Releases++
+		s.Release = v1alpha1.ReleaseRef{Number: s.Releases, Digest: r.Digest}
+		begin(s, r.Now)
+	}
+	return changed
+}
+
+// ahead reports whether a cluster has a newer release than the last good one.
+func (r *run) ahead(m *member) bool {
+	good := r.status.LastGood.Number
+	return good > 0 && releaseOf(m.has.Run).Number > good
+}
+
+// unchangedSinceBackup reports whether every cluster follows the restored orders already, and none would get another.
+func (r *run) unchangedSinceBackup() bool {
+	return r.status.Phase == v1alpha1.ApplicationRolledOut && r.Digest == r.status.Release.Digest &&
+		!slices.ContainsFunc(r.members, func(m *member) bool { return !m.Placed || !r.answered(m) })
+}
+
+// awaitTrust holds a restored application. If an operator brings the spec up to date, it forgets the restored Assignments and verdicts, so
+// that no cluster passes through an old release after the confirmation.
+func (r *run) awaitTrust() {
+	s := r.status
+	if r.Digest != "" && r.Digest != s.Release.Digest {
+		s.LastGood, s.PreviousGood = v1alpha1.ReleaseRef{}, v1alpha1.ReleaseRef{}
+		for i, a := range s.Clusters {
+			s.Clusters[i] = v1alpha1.Assignment{Cluster: a.Cluster}
+		}
+	}
+	r.followSpec()
+	s.Unconfirmed, s.Confirmed = nil, nil
+	s.Message = "the estate was restored from a backup, so the clusters keep what they run: apply the current Application, then run " +
+		command(r.app, v1alpha1.ApplicationConfirm)
+	setConditions(r.app, s, summary{ready: metav1.ConditionUnknown, reason: "Restored", stalled: true}, r.Now)
+}
+
+// leave takes the application out of the clusters that aren't placed any more. It returns what that waits for.
+func (r *run) leave() (waits string) {
+	s := r.status
+	var leaving []string
+	running := 0
+	for _, m := range r.members {
+		if m.has.Run != nil || m.has.Remove {
+			running++
+			if !m.Placed {
+				leaving = append(leaving, m.has.Cluster)
+			}
+		}
+	}
+	s.Confirmed = slices.DeleteFunc(s.Confirmed, func(name string) bool { return !slices.Contains(leaving, name) })
+	s.Unconfirmed = nil
+	if len(leaving) == 0 {
+		return ""
+	}
+	most, _ := r.Withdrawals.Bound(running)
+	tooMany := r.Withdrawals.Stopped || len(leaving) > most || len(leaving) == running
+	blocked := r.replacementsMissing()
+	var waiting []string
+	for _, m := range r.members {
+		name := m.has.Cluster
+		i := slices.IndexFunc(s.Clusters, func(a v1alpha1.Assignment) bool { return a.Cluster == name })
+		switch {
+		case m.Placed || i < 0:
+		// The question stays open when clusters are added: a mistyped label may have selected them.
+		case !m.has.Remove && !slices.Contains(s.Confirmed, name) && (tooMany || slices.Contains(r.app.Status.Unconfirmed, name)):
+			s.Unconfirmed = append(s.Unconfirmed, name)
+		default:
+			if blocked == "" && m.reachable() && m.has.Canary == nil {
+				s.Clusters[i] = v1alpha1.Assignment{Cluster: name, Remove: true}
+			}
+			waiting = append(waiting, name)
+			waits = cmp.Or(waits, blocked, m.doubt)
+		}
+	}
+	switch {
+	case len(s.Unconfirmed) > 0:
+		r.stalled = "Unconfirmed"
+		return fmt.Sprintf("the application would leave %s: correct spec.placement or spec.resources, or run %s",
+			list(s.Unconfirmed), command(r.app, v1alpha1.ApplicationConfirm))
+	case len(waiting) > 0:
+		return fmt.Sprintf("leaving %s: %s", list(waiting), cmp.Or(waits, "the objects aren't gone yet"))
+	}
+	return ""
+}
+
+// replacementsMissing says why the placed clusters can't take over yet, or returns an empty string.
+func (r *run) replacementsMissing() string {
+	for _, m := range r.placed() {
+		if r.Problem != "" {
+			return r.Problem
+		}
+		if !r.answered(m) || !ready(m.evidence.Run, m.has.Run) {
+			return m.has.Cluster + " must be ready first"
+		}
+	}
+	return ""
+}
+
+func (r *run) placed() []*member {
+	return slices.DeleteFunc(slices.Clone(r.members), func(m *member) bool { return !m.Placed })
+}

@@ -1,0 +1,40 @@
+package application
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+)
+
+func TestAClusterIsShownAsReadyOnlyOnACurrentReport(t *testing.T) {
+	release := v1alpha1.ReleaseRef{Number: 2, Digest: "d"}
+	order := application.Order{UID: "u", Assignment: v1alpha1.Assignment{Cluster: "a", Run: &v1alpha1.Variant{ReleaseRef: release}}}
+	type report = application.Report
+	for _, c := range []struct {
+		heard  bool
+		change func(*report)
+		want   string
+	}{
+		{true, func(*report) {}, "Ready 2 3/3 []"},
+		{false, func(*report) {}, "Unknown 2 3/3 [this server doesn't hear"},
+		{true, func(r *report) { r.Unknown = "no API server" }, "Unknown 2 3/3 [no API server]"},
+		{true, func(r *report) { r.Order = "older" }, "Unknown 2 3/3 [the agent hasn't answered"},
+		{true, func(r *report) { r.UID = "deleted" }, "Unknown 0 0/0"},
+		{true, func(r *report) { r.Run, r.Next = nil, r.Run }, "Waiting 0 0/0 []"},
+		{true, func(r *report) {
+			r.Next = &application.Outcome{ReleaseRef: release, Health: application.Refused, Problems: []application.Problem{{Object: "o", Message: "quota"}}}
+		}, "Refused 2 3/3 [dry run of release 2: o: quota]"},
+	} {
+		r := report{UID: "u", Order: order.Hash(), Run: &application.Outcome{
+			ReleaseRef: release, Health: application.Ready, Workloads: []application.Workload{{Wanted: 3, Ready: 3}},
+		}}
+		c.change(&r)
+		row := explainCluster(order, r, c.heard)
+		if got := fmt.Sprintf("%s %d %d/%d %v", row.State, row.Release, row.Ready, row.Wanted, row.Problems); !strings.HasPrefix(got, c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package application
+
+import (
+	"slices"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/placement"
+	"pentad.dev/pentad/federation/application/rollout"
+)
+
+// observe returns the input of the state machine, and the placement of the spec's content.
+func (c *reconciler) observe(r request, releases *releases) (rollout.World, placement.Plan) {
+	o, lookup := r.Object, r.View.Lookup()
+	heard, silent := c.hearing.get(c.env, r.Now)
+	reports := map[string]application.Report{}
+	world := rollout.World{
+		Now: r.Now, Incarnation: r.View.Incarnation(), Revision: r.View.Revision(), Digest: releases.digest, Releases: releases,
+		Clusters: map[string]rollout.Cluster{}, Withdrawals: estateOf(lookup).Withdrawals, InForce: c.env.Loads.InForce,
+		Select: func(s v1alpha1.ClusterSelector) []string { return placement.Select(lookup, s) },
+		Judge: func(clusters []string, since time.Time) (good, bad bool, why string) {
+			return c.checker.judge(o, clusters, reports, since, r.Now)
+		},
+	}
+	var names []string
+	if o.Spec.Placement != nil {
+		names = world.Select(*o.Spec.Placement)
+	}
+	for _, a := range o.Status.Clusters {
+		if _, declared := v1alpha1.Get[*v1alpha1.Cluster](lookup, a.Cluster); declared && !slices.Contains(names, a.Cluster) {
+			names = append(names, a.Cluster)
+		}
+	}
+	for _, name := range names {
+		cluster := rollout.Cluster{Heard: heard(name), Silent: silent(name)}
+		if report, ok := application.ReportOf(c.env.Feeds, name, o.Name); ok {
+			cluster.Report, reports[name] = &report, report
+		}
+		world.Clusters[name], releases.seen[name] = cluster, seenOf(cluster, c.seen[name], r.Now.Sub(c.looked))
+	}
+	c.seen, c.looked = releases.seen, r.Now
+	if world.Digest == "" {
+		return world, placement.Plan{}
+	}
+	plan := releases.plan(v1alpha1.ReleaseRef{Digest: world.Digest})
+	world.Switchover, world.Problem = plan.Switchover, plan.Problem
+	for name := range plan.Scales {
+		cluster := world.Clusters[name]
+		cluster.Placed, cluster.Standby, cluster.Target = true, plan.Standby[name], plan.Targets[name]
+		world.Clusters[name] = cluster
+	}
+	return world, plan
+}
+
+// seenOf returns what the division may know of a cluster. before is the result of the last look, which is elapsed ago.
+func seenOf(c rollout.Cluster, before placement.Seen, elapsed time.Duration) placement.Seen {
+	seen := placement.Seen{Silent: !c.Heard || c.Report != nil && c.Report.Unknown != ""}
+	if seen.Silent && before.Silent {
+		seen.SilentFor = before.SilentFor + elapsed
+	}
+	switch {
+	case c.Report == nil || c.Report.Removed:
+	case c.Report.Run != nil:
+		seen.Workloads = c.Report.Run.Workloads
+	case c.Report.Next != nil && len(c.Report.Next.Workloads) > 0:
+		seen.Workloads = c.Report.Next.Workloads
+	default: // workloads that wait for adoption are reported only by dry runs
+		seen.Workloads = before.Workloads
+	}
+	return seen
+}
+
+func estateOf(lookup v1alpha1.Lookup) v1alpha1.EstateSpec {
+	for estate := range v1alpha1.List[*v1alpha1.Estate](lookup) {
+		return estate.Spec
+	}
+	return v1alpha1.EstateSpec{}
+}

@@ -1,0 +1,116 @@
+package application
+
+import (
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application/manifest"
+	"pentad.dev/pentad/federation/application/placement"
+	"pentad.dev/pentad/federation/application/rollout"
+)
+
+// library remembers the little that decisions need of an application's content, so that an idle one is neither hashed nor decompressed.
+type library struct {
+	// digest is that of the spec at a generation, with these kinds. It is empty without resources.
+	digest     string
+	generation int64
+	kinds      []v1alpha1.WorkloadKind
+	// selectors has the overrides of each digest, without their patches. outlines has an entry for each digest and list of overrides.
+	selectors map[string][]v1alpha1.Override
+	outlines  map[string]rollout.Outline
+}
+
+// releases implements rollout.Releases for one reconciliation. Decoded content lives no longer than that.
+type releases struct {
+	*library
+	request
+	seen     map[string]placement.Seen
+	contents map[string]manifest.Content
+	plans    map[string]placement.Plan
+	// err says that some content couldn't be read, so the answers must not be used.
+	err error
+}
+
+func (l *library) open(r request) *releases {
+	all := &releases{library: l, request: r,
+		seen: map[string]placement.Seen{}, contents: map[string]manifest.Content{}, plans: map[string]placement.Plan{}}
+	kinds := v1alpha1.WorkloadKinds(r.View.Lookup())
+	if l.generation != r.Object.Generation || !slices.Equal(l.kinds, kinds) {
+		*l = library{generation: r.Object.Generation, kinds: kinds, selectors: map[string][]v1alpha1.Override{}, outlines: map[string]rollout.Outline{}}
+		if len(r.Object.Spec.Resources) > 0 {
+			content := manifest.New(&r.Object.Spec, kinds)
+			l.digest = content.Digest()
+			all.contents[l.digest] = content
+		}
+	}
+	return all
+}
+
+func (r *releases) content(ref v1alpha1.ReleaseRef) manifest.Content {
+	content, ok := r.contents[ref.Digest]
+	if ok {
+		return content
+	}
+	var err error
+	name := v1alpha1.ReleaseName(r.Object.Name, ref.Number)
+	if ref.Digest == r.digest {
+		content = manifest.New(&r.Object.Spec, r.kinds)
+	} else if stored, ok := v1alpha1.Get[*v1alpha1.Release](r.View.Lookup(), name); !ok {
+		r.fail(fmt.Errorf("release %s is missing", name))
+	} else if content, err = manifest.Decode(stored.Spec.Content, ref.Digest); err != nil {
+		r.fail(fmt.Errorf("read release %s: %w", name, err))
+	}
+	r.contents[ref.Digest] = content
+	return content
+}
+
+// fail records an error, and makes the library forget what it has derived.
+func (r *releases) fail(err error) { r.err, r.generation = err, 0 }
+
+func (r *releases) create(ref v1alpha1.ReleaseRef) *v1alpha1.Release {
+	return &v1alpha1.Release{
+		ObjectMeta: metav1.ObjectMeta{Name: v1alpha1.ReleaseName(r.Object.Name, ref.Number)},
+		Spec:       v1alpha1.ReleaseSpec{Application: r.Object.Name, Number: ref.Number, Digest: ref.Digest, Content: r.content(ref).Encode()},
+	}
+}
+
+// plan divides the replicas of a release.
+func (r *releases) plan(ref v1alpha1.ReleaseRef) placement.Plan {
+	plan, ok := r.plans[ref.Digest]
+	if !ok {
+		totals := r.Outline(v1alpha1.Variant{ReleaseRef: ref}).Sizes
+		plan = placement.Divide(placement.Input{Lookup: r.View.Lookup(), Application: r.Object, Totals: totals, Clusters: r.seen, Now: r.Now})
+		r.plans[ref.Digest] = plan
+	}
+	return plan
+}
+
+// Variant implements rollout.Releases.
+func (r *releases) Variant(ref v1alpha1.ReleaseRef, cluster string) v1alpha1.Variant {
+	selectors, ok := r.selectors[ref.Digest]
+	if !ok {
+		for _, override := range r.content(ref).Overrides {
+			selectors = append(selectors, v1alpha1.Override{In: override.In})
+		}
+		r.selectors[ref.Digest] = selectors
+	}
+	return v1alpha1.Variant{ReleaseRef: ref, Overrides: placement.Overrides(r.View.Lookup(), selectors, cluster), Scales: r.plan(ref).Scales[cluster]}
+}
+
+// Outline implements rollout.Releases.
+func (r *releases) Outline(v v1alpha1.Variant) rollout.Outline {
+	key := fmt.Sprint(v.Digest, v.Overrides)
+	found, ok := r.outlines[key]
+	if !ok {
+		content := r.content(v.ReleaseRef)
+		// An agent gets the same error, applies nothing, and reports it with the name of its cluster.
+		if objects, err := content.Render(v1alpha1.Variant{Overrides: v.Overrides}); err == nil {
+			found = rollout.Outline{Sizes: content.Scales(objects), Images: manifest.Images(objects), Canary: len(manifest.Canary(objects, objects)) > 0}
+		}
+		r.outlines[key] = found
+	}
+	return found
+}
