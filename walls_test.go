@@ -43,7 +43,7 @@ var walls = []wall{
 	{"federation/internal/targets", []string{"federation/application", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/load", "federation/model", "crds", "process/beat"}},
 	{"federation/survey", []string{"federation/load", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
 	{"federation/whereis", []string{"federation/load", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
-	{"federation/catalog", []string{"federation/feed", "federation/model", "crds"}},
+	{"federation/catalog", []string{"federation/application", "federation/feed", "federation/model", "crds"}},
 	{"federation/discovery", []string{"federation/catalog", "federation/feed", "federation/model", "process/beat"}},
 	{"federation/identity", []string{"process"}},
 	{"federation/identity/revocation", []string{"federation/identity", "federation/feed", "federation/model"}},

@@ -59,7 +59,7 @@ func (r *Relay) openLoads(metrics process.Metrics) error {
 	l := &loads{pipeline: r.pipeline, xds: r.xds, log: r.log, status: load.Status{Center: r.config.Center}}
 	l.writer = load.NewWriter(set.Log(load.FeedID(r.identity.ID().Name, rand.Uint32())), r.config.loadInterval())
 	if l.server, err = lrs.New(lrs.Config{
-		Interval: r.config.loadInterval(), Resolve: l.resolve, Add: l.writer.Add, Metrics: metrics,
+		Interval: r.config.loadInterval(), Resolve: l.resolve, Track: l.track, Add: l.writer.Add, Metrics: metrics,
 		Identity: func(ctx context.Context) (string, error) {
 			caller, err := identity.Caller(ctx)
 			return caller.String(), err
@@ -97,6 +97,20 @@ func (l *loads) resolve(cluster, center string) (service string, to load.Target,
 		}
 	})
 	return service, to, ok
+}
+
+// track implements lrs.Config.Track. It accepts only the declared clusters of the center.
+func (l *loads) track(center, subZone string) (track load.Track) {
+	if !l.pipeline.tracks.Load() {
+		return track
+	}
+	cluster, canary := render.TrackOf(subZone)
+	l.pipeline.catalog.Read(func(c *catalog.Catalog) {
+		if in, ok := c.Center(cluster); ok && in == center {
+			track = load.Track{Cluster: strings.Clone(cluster), Canary: canary}
+		}
+	})
+	return track
 }
 
 // run publishes the relay's load feed until ctx ends. It begins when the relay serves, and the estate's level allows it.

@@ -33,8 +33,8 @@ type pipeline struct {
 	// shown is the revision of the intent in the resources. later, which has room for one value, gets one when it changes.
 	shown atomic.Uint64
 	later chan struct{}
-	// reports is true once the estate's level allows load reports.
-	reports atomic.Bool
+	// reports is true once the estate's level allows load reports, and tracks once it allows tracks in them.
+	reports, tracks atomic.Bool
 }
 
 func newPipeline(reader *discovery.Reader, served []class, log *slog.Logger) (*pipeline, error) {

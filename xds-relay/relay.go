@@ -94,6 +94,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	reader := discovery.New(discovery.Config{Feeds: r.upstream, Cluster: config.Cluster, Log: r.log, Level: func(level uint32) {
 		r.applyLevel(level)
 		r.pipeline.reports.Store(level >= load.Level)
+		r.pipeline.tracks.Store(level >= load.TracksLevel)
 	}})
 	served := classes(config.Place, config.Cluster)
 	for i := range served {

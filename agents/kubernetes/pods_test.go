@@ -80,9 +80,9 @@ func TestWithoutTheRightToListPodsNothingIsHandedOver(t *testing.T) {
 	}
 }
 
-func TestTooManyLabelsLoseTheLongestButNeverTheLane(t *testing.T) {
+func TestTooManyLabelsLoseTheLongestButNeverLaneOrTrack(t *testing.T) {
 	suite.SingleThreaded(t)
-	many := map[string]string{model.LabelLane: strings.Repeat("l", 63), "version": "v1"}
+	many := map[string]string{model.LabelLane: strings.Repeat("l", 63), "version": "v1", model.LabelTrack: "canary", model.LabelApplication: "orders"}
 	for i := range 200 {
 		many[fmt.Sprintf("label-%03d", i)] = "some-value"
 	}
@@ -100,6 +100,9 @@ func TestTooManyLabelsLoseTheLongestButNeverTheLane(t *testing.T) {
 		}
 		decoded, err := model.DecodeEndpointSlice("orders.shop/orders-a", value)
 		check(t, err)
+		if got := model.CanaryOf(decoded.Endpoints[0].GetDetails()); got != "orders" {
+			t.Errorf("one of %d endpoints is a canary of %q, want orders", size, got)
+		}
 		if got := decoded.Endpoints[0].GetDetails().GetLabels(); got[model.LabelLane] != many[model.LabelLane] || got["version"] != "v1" {
 			t.Errorf("one of %d endpoints has the labels %v", size, got)
 		}

@@ -187,6 +187,8 @@ const (
 	Demoted = "Demoted"
 	// InLane endpoints are ready, but take only the calls for their lane.
 	InLane = "InLane"
+	// InCanary endpoints are ready, but take only the percentage of calls that a rollout gives them.
+	InCanary = "Canary"
 	// Draining endpoints finish the calls that they have, and get no new ones.
 	Draining = "Draining"
 	// NotReady endpoints take calls only if no endpoint is ready: their registry or a health check says so.

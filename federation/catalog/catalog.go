@@ -238,6 +238,12 @@ func (s Snapshot) Names() []string { return slices.Sorted(maps.Keys(s)) }
 // Service returns a service, or false if there is none with this name.
 func (s Snapshot) Service(name string) (*Service, bool) { return s[name], s[name] != nil }
 
+// Center returns the center of a cluster, or false if the cluster has no place.
+func (c *Catalog) Center(cluster string) (string, bool) {
+	center, _, ok := c.intent.place(cluster)
+	return center, ok
+}
+
 // Region returns the region of a center, or false if the center is not declared.
 func (c *Catalog) Region(center string) (string, bool) {
 	declared := c.intent.centers[center].message

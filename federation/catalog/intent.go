@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -26,7 +27,7 @@ const (
 func reads(kind string) bool {
 	switch kind {
 	case kindCenter, kindCluster, kindRegistry, kindServicePolicy, kindUnitization,
-		model.KindOwnership, model.KindLiveness, model.KindIdentity, model.KindShift:
+		model.KindOwnership, model.KindLiveness, model.KindIdentity, model.KindShift, application.KindWeights:
 		return true
 	}
 	return false
@@ -47,6 +48,8 @@ type intent struct {
 
 	// shifts holds the running TrafficShifts.
 	shifts map[string]decoded[steered]
+	// canaries holds the weights of canaries, by application.
+	canaries map[string]decoded[application.Weights]
 
 	// registries holds the cutover of each Registry.
 	registries map[string]decoded[declaredCutover]
@@ -71,6 +74,7 @@ func newIntent() intent {
 		policyOf: map[string][]string{},
 		revoked:  map[string]decoded[*modelpb.Identity]{},
 		shifts:   map[string]decoded[steered]{},
+		canaries: map[string]decoded[application.Weights]{},
 
 		registries: map[string]decoded[declaredCutover]{},
 		livenesses: map[string]decoded[*modelpb.Liveness]{},
@@ -147,6 +151,7 @@ func (c *Catalog) applyIntent(b feed.Batch, touched changes) {
 	undeclareUnnamed(c, model.KindLiveness, c.intent.livenesses, named, touched)
 	undeclareUnnamed(c, model.KindIdentity, c.intent.revoked, named, touched)
 	undeclareUnnamed(c, model.KindShift, c.intent.shifts, named, touched)
+	undeclareUnnamed(c, application.KindWeights, c.intent.canaries, named, touched)
 }
 
 func undeclareUnnamed[M any](c *Catalog, kind string, held map[string]decoded[M], named map[recordID]struct{},
@@ -183,6 +188,8 @@ func (c *Catalog) declare(kind, name string, value []byte, touched changes) erro
 		return c.declareIdentity(name, value)
 	case model.KindShift:
 		return c.declareShift(name, value, touched)
+	case application.KindWeights:
+		return c.declareCanaries(name, value, touched)
 	default:
 		return c.declarePolicy(name, value, touched)
 	}

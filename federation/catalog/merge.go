@@ -174,6 +174,7 @@ func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port, cutover
 			}
 			if served := slice.as(names).marked(m); served != nil && served.Len() > 0 {
 				cl.Slices = append(cl.Slices, served)
+				c.intent.weighCanaries(cl, served)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -78,6 +79,8 @@ type ClusterEndpoints struct {
 	// Slices holds the decoded records without empty ones. Their order doesn't depend on the order in which they
 	// arrived.
 	Slices []*Slice
+	// Canaries has an entry for each application whose canary has endpoints here: its percentage of the cluster's calls, which may be 0.
+	Canaries map[string]int32
 }
 
 // Endpoint is the address at which one endpoint serves one port.
@@ -130,7 +133,7 @@ func (c *ClusterEndpoints) AllReady() bool {
 func (c *ClusterEndpoints) equal(o *ClusterEndpoints) bool {
 	return c.Cluster == o.Cluster && c.Center == o.Center && c.Region == o.Region &&
 		c.Network == o.Network && c.OtherNetwork == o.OtherNetwork && c.Silent == o.Silent && c.Drained == o.Drained && c.Expired == o.Expired &&
-		slices.EqualFunc(c.Slices, o.Slices, (*Slice).equal) &&
+		slices.EqualFunc(c.Slices, o.Slices, (*Slice).equal) && maps.Equal(c.Canaries, o.Canaries) &&
 		slices.Equal(c.Gateways, o.Gateways) && slices.EqualFunc(c.Remote, o.Remote, (*Slice).equal)
 }
 

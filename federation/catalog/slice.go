@@ -24,6 +24,8 @@ type Slice struct {
 	details []*modelpb.EndpointDetails
 	origin  []string
 	dubbo   string
+	// canaries names the applications whose canaries have endpoints in the record.
+	canaries []string
 	marks
 }
 
@@ -96,6 +98,9 @@ func NewSlice(m *modelpb.EndpointSlice) (*Slice, error) {
 				s.details = make([]*modelpb.EndpointDetails, len(m.GetEndpoints()))
 			}
 			s.details[i] = d
+			if app := model.CanaryOf(d); app != "" && !slices.Contains(s.canaries, app) {
+				s.canaries = append(s.canaries, app)
+			}
 		}
 	}
 	return s, nil
@@ -169,7 +174,7 @@ func (s *Slice) only(wanted func(int) bool) *Slice {
 	if first == s.Len() {
 		return s
 	}
-	kept := &Slice{unit: s.unit, portNames: s.portNames, origin: s.origin, dubbo: s.dubbo, marks: s.marks}
+	kept := &Slice{unit: s.unit, portNames: s.portNames, origin: s.origin, dubbo: s.dubbo, canaries: s.canaries, marks: s.marks}
 	for i, e := range s.endpoints {
 		if !wanted(i) {
 			continue

@@ -235,3 +235,18 @@ func FuzzRecord(f *testing.F) {
 	f.Add(sampleRecord(1))
 	f.Fuzz(usable)
 }
+
+func TestTracksAreCountedApartAndAddNoTotals(t *testing.T) {
+	s, m, id, status := newSums(), newMeter(time.Second), FeedID("vm/one", 1), Status{Center: "hz-a"}
+	s.apply(id, batchOf(status, nil, true))
+	for now := range 2 * time.Nanosecond {
+		for track, n := range map[Track]uint64{{"a", false}: 1, {"a", true}: 10, {}: 100} {
+			m.add("orders", Target{Center: "hz-a", Track: track}, Counts{Issued: n}, now, Period{Every: time.Second})
+		}
+		s.apply(id, batchOf(status, m.changes(now), false))
+	}
+	got := s.load("orders", "")
+	if len(got.Tracks) != 2 || got.Tracks[Track{"a", true}].Issued != 20 || got.Total(nil).Issued != 222 || s.totals != 1 {
+		t.Errorf("got %+v in %d totals, want 222 calls in one, and 20 of them for the canary", got, s.totals)
+	}
+}

@@ -68,6 +68,8 @@ type Tier struct {
 type Cluster struct {
 	Name, Center, Region string
 	Endpoints            []catalog.Endpoint
+	// Canaries are not among the Endpoints. So callers without weights stay on the stable track.
+	Canaries []Canary
 	// Gateways are set for a cluster in another network. Callers connect to them instead of the endpoints, which still decide about the
 	// cluster's health and weight.
 	Gateways []netip.AddrPort
@@ -188,6 +190,9 @@ func newCluster(c *catalog.ClusterEndpoints, port string, wanted func(catalog.En
 	for _, e := range m.Endpoints {
 		if last := len(unique) - 1; last >= 0 && unique[last].Address == e.Address && unique[last].Port == e.Port {
 			unique[last].State = lessTraffic(unique[last].State, e.State)
+			if CanaryOf(e) != "" { // a pod may also register itself, without its labels
+				unique[last].Details = e.Details
+			}
 			continue
 		}
 		unique = append(unique, e)
@@ -196,9 +201,11 @@ func newCluster(c *catalog.ClusterEndpoints, port string, wanted func(catalog.En
 	for i, e := range m.Endpoints {
 		if ready[netip.AddrPortFrom(e.Address, e.Port)] {
 			m.Endpoints[i].State = modelpb.EndpointState_ENDPOINT_STATE_READY
-			e = m.Endpoints[i]
 		}
 		taken[netip.AddrPortFrom(e.Address, e.Port)] = true
+	}
+	m.setCanariesApart(c, port)
+	for _, e := range m.Endpoints {
 		if e.State != modelpb.EndpointState_ENDPOINT_STATE_DRAINING {
 			m.all++
 			m.weights += float64(e.Weight)

@@ -81,6 +81,8 @@ func (e *endpoint) judge(withoutPort bool) {
 		e.state, e.why = answers.Draining, "it finishes its calls, and gets no new ones"
 	case e.State == modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY:
 		e.state, e.why = answers.NotReady, "its registry or its health check says that it isn't ready"
+	case tiers.CanaryOf(e.Endpoint) != "":
+		e.state, e.why = answers.InCanary, "a rollout decides its share of the calls: see `pentad app show "+tiers.CanaryOf(e.Endpoint)+"`"
 	case tiers.Lane(e.Endpoint) != "":
 		e.state, e.why = answers.InLane, "it gets only the calls for the lane "+tiers.Lane(e.Endpoint)
 	case e.of.brief != "":
@@ -161,7 +163,7 @@ func unite(all []*endpoint) []*endpoint {
 
 // worse orders states by how few calls they ask for.
 func worse(state string) int {
-	return slices.Index([]string{answers.Ready, answers.Demoted, answers.InLane, answers.NotReady, answers.Draining, answers.Unused}, state)
+	return slices.Index([]string{answers.Ready, answers.Demoted, answers.InCanary, answers.InLane, answers.NotReady, answers.Draining, answers.Unused}, state)
 }
 
 // Page selects a part of a service's endpoints.

@@ -188,7 +188,7 @@ func readyIn(cell *catalog.Cell) (n int) {
 		}
 		for _, slice := range c.Slices {
 			for e := range slice.Whole() {
-				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY && !e.Lost && tiers.Lane(e) == "" {
+				if e.State == modelpb.EndpointState_ENDPOINT_STATE_READY && !e.Lost && tiers.Lane(e) == "" && tiers.CanaryOf(e) == "" {
 					n++
 				}
 			}

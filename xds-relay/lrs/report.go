@@ -26,6 +26,8 @@ type sender struct {
 	envoy bool
 	// unanswered is nil for gRPC libraries, which report the end of every call.
 	unanswered *unanswered
+	// track is Config.Track.
+	track func(center, subZone string) load.Track
 }
 
 // read returns the calls in a request. It leaves out clusters and localities that resolve doesn't know. After an error, no part
@@ -46,7 +48,7 @@ func (s sender) read(clusters []*endpointv3.ClusterStats, every time.Duration, r
 	return slices.DeleteFunc(out, func(r load.Report) bool { return r.Counts == load.Counts{} }), nil
 }
 
-// sent has the calls of one cluster to one center.
+// sent has the calls of one cluster to one center and track.
 type sent struct {
 	load.Report
 	// active counts the calls in progress at the time of the report.
@@ -88,7 +90,7 @@ func (s sender) readCluster(cluster *endpointv3.ClusterStats, period load.Period
 	return out, nil
 }
 
-// byCenter sums the localities of each center.
+// byCenter sums the localities of each center and track.
 func (s sender) byCenter(cluster *endpointv3.ClusterStats, period load.Period, resolve Resolver) (all []sent, _ error) {
 	for j, locality := range cluster.GetUpstreamLocalityStats() {
 		counts, err := s.counts(locality)
@@ -99,9 +101,14 @@ func (s sender) byCenter(cluster *endpointv3.ClusterStats, period load.Period, r
 		if center == "" || counts == (load.Counts{}) && active == 0 {
 			continue
 		}
-		if i := slices.IndexFunc(all, func(c sent) bool { return c.Target.Center == center }); i >= 0 {
+		var track load.Track
+		if s.track != nil {
+			track = s.track(center, locality.GetLocality().GetSubZone())
+		}
+		if i := slices.IndexFunc(all, func(c sent) bool { return c.Target.Center == center && c.Target.Track == track }); i >= 0 {
 			all[i].Counts, all[i].active = all[i].Counts.Add(counts), all[i].active+active
 		} else if service, to, ok := resolve(cluster.GetClusterName(), center); ok {
+			to.Track = track
 			all = append(all, sent{load.Report{Service: service, Target: to, Counts: counts, Period: period}, active})
 		}
 	}

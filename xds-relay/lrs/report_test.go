@@ -98,7 +98,7 @@ func TestOversizedRequestsAreRefused(t *testing.T) {
 func readsLikeProtobuf(t *testing.T, wire []byte) {
 	var got request
 	got.UnmarshalWire(wire)
-	_, _ = sender{true, newUnanswered(got.metadata)}.read(got.clusters, time.Second, onlyOrders) // must not panic
+	_, _ = sender{envoy: true, unanswered: newUnanswered(got.metadata)}.read(got.clusters, time.Second, onlyOrders) // must not panic
 	reports, err := sender{}.read(got.clusters, time.Second, onlyOrders)
 	var whole loadstats.LoadStatsRequest
 	if got.err != nil || proto.Unmarshal(wire, &whole) != nil {

@@ -52,13 +52,15 @@ func CheckInterval(d time.Duration) error {
 // that were dropped. It returns false if the cluster or the center is unknown. Its results must not share memory with its arguments.
 type Resolver func(cluster, center string) (service string, to load.Target, ok bool)
 
-// Config configures a Server. All fields but Metrics are required.
+// Config configures a Server. All fields but Track and Metrics are required.
 type Config struct {
 	// Interval is the time between two reports while there are few streams.
 	Interval time.Duration
 	// Identity returns the identity in the caller's certificate.
 	Identity func(context.Context) (string, error)
 	Resolve  Resolver
+	// Track finds the track of a locality. It returns the zero value if the cluster is unknown. Its result must not share memory with its arguments.
+	Track func(center, subZone string) load.Track
 	// Add takes the content of one report. It must not keep the slice.
 	Add     func([]load.Report)
 	Metrics prometheus.Registerer
@@ -178,7 +180,7 @@ func (s *Server) receive(st *stream, client loadStream) error {
 	if err := st.next(client, &r); err != nil {
 		return err
 	}
-	from, every := sender{envoy: r.agent == "envoy"}, s.Interval()
+	from, every := sender{envoy: r.agent == "envoy", track: s.cfg.Track}, s.Interval()
 	if from.envoy {
 		from.unanswered = newUnanswered(r.metadata)
 	}

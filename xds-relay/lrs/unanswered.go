@@ -19,8 +19,13 @@ const oldAfter = time.Minute
 type unanswered struct {
 	// opaque has the ports that the Envoy carries as TCP or Dubbo, as SERVICE:PORT. Their calls never have an outcome.
 	opaque map[string]bool
-	// before and now have the balances of the previous and the present report, by cluster and center.
-	before, now map[[2]string]balance
+	// before and now have the balances of the previous and the present report.
+	before, now map[account]balance
+}
+
+type account struct {
+	cluster, center string
+	track           load.Track
 }
 
 // balance counts the calls to one target that have no outcome, and may be in progress.
@@ -38,7 +43,7 @@ type balance struct {
 
 // newUnanswered takes the encoded metadata of an Envoy's node. It lists the listeners that render.EgressListener describes.
 func newUnanswered(metadata []byte) *unanswered {
-	u := &unanswered{opaque: map[string]bool{}, before: map[[2]string]balance{}, now: map[[2]string]balance{}}
+	u := &unanswered{opaque: map[string]bool{}, before: map[account]balance{}, now: map[account]balance{}}
 	var m structpb.Struct
 	_ = proto.Unmarshal(metadata, &m) // a node with invalid metadata gets no listeners
 	for _, listener := range m.GetFields()["pentad.dev"].GetStructValue().GetFields()["listeners"].GetListValue().GetValues() {
@@ -59,7 +64,7 @@ func (u *unanswered) settle(cluster string, c sent, refused uint64) (lost, count
 	if u == nil || u.opaque[port] {
 		return 0, 0
 	}
-	key := [2]string{cluster, c.Target.Center}
+	key := account{cluster, c.Target.Center, c.Target.Track}
 	b := u.before[key]
 	delete(u.before, key)
 	begun := b.waiting + c.Counts.Issued

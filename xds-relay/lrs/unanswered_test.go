@@ -21,7 +21,7 @@ type figures struct{ issued, succeeded, errors, active, dropped uint64 }
 
 // failuresIn returns how many calls fail in sh-a according to the reports of an Envoy with one listener.
 func failuresIn(listener string, reports []figures) (failed uint64) {
-	from := sender{true, newUnanswered(must(proto.Marshal(listening(listener))))}
+	from := sender{envoy: true, unanswered: newUnanswered(must(proto.Marshal(listening(listener))))}
 	for _, f := range reports {
 		var clusters []*endpointv3.ClusterStats
 		if f != (figures{}) {

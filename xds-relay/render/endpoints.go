@@ -26,12 +26,23 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 		assignment.Endpoints = nearestTier(arranged, state)
 		return v.encodeEndpoints(assignment)
 	}
-	for priority, shares := range arranged {
+	priority := 0
+	for _, shares := range arranged {
+		var standby []*endpointv3.LocalityLbEndpoints
 		for _, share := range shares {
 			if v.broken.has(breakGaps) {
 				priority = share.Number
 			}
-			assignment.Endpoints = append(assignment.Endpoints, v.localities(share, uint32(priority), state, to)...)
+			serving, idle := v.withCanaries(v.localities(share, uint32(priority), state, to), share.Clusters)
+			assignment.Endpoints, standby = append(assignment.Endpoints, serving...), append(standby, idle...)
+		}
+		priority++
+		if len(standby) > 0 {
+			for _, l := range standby {
+				l.Priority = uint32(priority)
+			}
+			assignment.Endpoints = append(assignment.Endpoints, standby...)
+			priority++
 		}
 	}
 	v.reportNoEndpoint(assignment)
@@ -57,9 +68,9 @@ func (v View) localities(share tiers.Share, priority uint32, state modelpb.Endpo
 			}
 			own := m.Capacity(e)
 			if len(m.Gateways) > 0 {
-				e.Weight, e.Side = 1, catalog.Outside // the gateways apply them
+				e.Weight, e.Side, e.Details = 1, catalog.Outside, nil // the gateways apply them
 			}
-			g := group{e.Weight, e.Side}
+			g := group{e.Weight, e.Side, tiers.CanaryOf(e)}
 			l := byGroup[g]
 			if l == nil {
 				l = &endpointv3.LocalityLbEndpoints{
@@ -92,6 +103,7 @@ func (v View) localities(share tiers.Share, priority uint32, state modelpb.Endpo
 type group struct {
 	weight uint32
 	side   catalog.Side
+	canary string
 }
 
 // subZone names the group of an endpoint, such as hz-a-vm/in:legacy/w3. The name doesn't depend on health or on the percent of a cutover,
@@ -103,7 +115,10 @@ func subZone(m *tiers.Cluster, e catalog.Endpoint) string {
 		name += "/lost"
 	}
 	if registry := m.Registry(e); registry != "" {
-		name += "/in:" + registry
+		name += registryMark + registry
+	}
+	if app := tiers.CanaryOf(e); app != "" {
+		name += canaryMark + app
 	}
 	if e.Weight != 1 {
 		name += "/w" + strconv.FormatUint(uint64(e.Weight), 10)

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 )
 
 // hosts returns n endpoints in the given state, for the port grpc, with addresses from 10.<net>.0.1.
@@ -43,6 +44,8 @@ type scenario struct {
 	Shift json.RawMessage `json:"shift"`
 	// Cutovers has the percent of each Registry with a cutover. Every cluster imports it.
 	Cutovers map[string]int32 `json:"cutovers"`
+	// Canaries has the weights of the application shop.
+	Canaries application.Weights `json:"canaries"`
 	// Revoked lists revoked workloads.
 	Revoked []string `json:"revoked"`
 }
@@ -102,6 +105,9 @@ func (s scenario) enact(t testing.TB) *world {
 	}
 	for registry, percent := range s.Cutovers {
 		w.cutover(registry, percent)
+	}
+	if s.Canaries != nil {
+		w.declare(application.KindWeights, "shop", s.Canaries)
 	}
 	return w
 }

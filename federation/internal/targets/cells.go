@@ -94,13 +94,13 @@ func instancesOf(s *catalog.Service) (most instances) {
 	return most
 }
 
-// instancesAt counts by the rules of relays. So instances in lanes don't count, and one with two addresses counts once.
+// instancesAt counts by the rules of relays. So instances in lanes and canaries don't count, and one with two addresses counts once.
 func instancesAt(s *catalog.Service, port string) (n instances) {
 	for _, tier := range (tiers.From{OneFamily: true, Gateways: true}).Tiers(s, port) {
 		for _, cluster := range tier.Clusters {
 			for _, e := range cluster.Endpoints {
 				switch {
-				case e.State == modelpb.EndpointState_ENDPOINT_STATE_DRAINING:
+				case e.State == modelpb.EndpointState_ENDPOINT_STATE_DRAINING, tiers.CanaryOf(e) != "":
 					continue
 				case tier.Silent:
 					n.silent++
