@@ -99,6 +99,12 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 			t.Errorf("with %s, the agent serves external metrics: %t, want %t", step.flag, got, step.want)
 		}
 	}
+	for _, flag := range []string{"--deploy", "--relay-tokens=false", "--deploy=false"} {
+		text, want := a.pentad("cluster", "upgrade", "hz-a-k8s", flag), flag != "--deploy=false"
+		if strings.Contains(text, "deploy: true") != want || strings.Contains(text, "- pentad-deployer") != want {
+			t.Errorf("with %s, want the setting and the rights to deploy: %t, got:\n%s", flag, want, text)
+		}
+	}
 	if secretFile(t, a.pentad("cluster", "upgrade", "hz-a-k8s", "--relay-tokens"), "pentad-relay-join", "relay-1.token") == "" {
 		t.Error("the relays get no new tokens")
 	}

@@ -37,12 +37,12 @@ func (c Config) deployRules() []rbacv1.PolicyRule {
 	return rules
 }
 
-// inventoryRules let the agent keep the inventories of Applications in its namespace.
+// inventoryRules let the agent keep the inventories, orders and releases of Applications in its namespace.
 func (c Config) inventoryRules() []rbacv1.PolicyRule {
 	if !c.Deploy {
 		return nil
 	}
 	return []rbacv1.PolicyRule{
-		{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "list", "watch", "create", "update", "delete"}},
+		{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "list", "watch", "create", "update", "patch", "delete"}},
 	}
 }

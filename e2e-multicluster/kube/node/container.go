@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -187,6 +188,9 @@ func (c *container) status() corev1.ContainerStatus {
 // start starts the container's command in a file system and network of its own.
 func (c *container) start() (*process, error) {
 	image := c.pod.node.Images.find(c.spec.Image)
+	if registry, _, _ := strings.Cut(c.spec.Image, "/"); image == nil && strings.HasSuffix(registry, ".invalid") {
+		return nil, refusal{"ImagePullBackOff", fmt.Errorf("back-off pulling image %q", c.spec.Image)}
+	}
 	variables, err := c.environment(c.pod.ctx, image)
 	if err != nil {
 		return nil, refusal{"CreateContainerConfigError", err}
@@ -224,7 +228,9 @@ func (c *container) start() (*process, error) {
 		box.Close()
 		if image == nil && errors.Is(err, os.ErrNotExist) {
 			err = fmt.Errorf("image %s was not loaded, and this machine has no such command: %w", c.spec.Image, err)
-			return nil, refusal{"ErrImagePull", err}
+			if len(c.spec.Command) == 0 { // it needs the image's entrypoint
+				return nil, refusal{"ErrImagePull", err}
+			}
 		}
 		return nil, err
 	}

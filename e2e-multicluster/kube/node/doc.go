@@ -6,4 +6,6 @@
 // directory, user, groups, a read-only root, init containers, probes, restart policy, preStop, the grace period, and volumes
 // (emptyDir, configMap, secret, downwardAPI, projected, persistentVolumeClaim). Containers are not confined otherwise: they
 // see the machine's processes, and limits of memory or processor have no effect. Network policies are not enforced.
+//
+// A pod whose node selector doesn't match stays unschedulable. The pull of an image fails if its registry's name ends in ".invalid".
 package node

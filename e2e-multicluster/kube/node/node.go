@@ -102,14 +102,18 @@ func Run(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-func (n *Node) register(ctx context.Context) error {
+func (n *Node) labels() map[string]string {
 	labels := map[string]string{corev1.LabelHostname: n.Name, corev1.LabelOSStable: "linux"}
 	for name, value := range n.Labels {
 		labels[name] = value
 	}
+	return labels
+}
+
+func (n *Node) register(ctx context.Context) error {
 	nodes := n.Client.CoreV1().Nodes()
 	node, err := nodes.Create(ctx, &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: labels},
+		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.labels()},
 		Spec:       corev1.NodeSpec{PodCIDR: n.Pods.String(), PodCIDRs: []string{n.Pods.String()}},
 	}, metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
@@ -204,6 +208,12 @@ func (n *Node) end(uid types.UID, grace time.Duration) bool {
 }
 
 func (n *Node) bind(ctx context.Context, p *corev1.Pod) {
+	for name, value := range p.Spec.NodeSelector {
+		if n.labels()[name] != value {
+			n.markUnschedulable(ctx, p)
+			return
+		}
+	}
 	err := n.Client.CoreV1().Pods(p.Namespace).Bind(ctx, &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, UID: p.UID},
 		Target:     corev1.ObjectReference{Kind: "Node", Name: n.Name},
@@ -211,6 +221,17 @@ func (n *Node) bind(ctx context.Context, p *corev1.Pod) {
 	if err != nil && ctx.Err() == nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
 		n.Log.Error("bind a pod", "namespace", p.Namespace, "pod", p.Name, "error", err)
 	}
+}
+
+func (n *Node) markUnschedulable(ctx context.Context, p *corev1.Pod) {
+	if len(p.Status.Conditions) > 0 {
+		return
+	}
+	c := condition(corev1.PodScheduled, false, time.Now())
+	c.Reason, c.Message = corev1.PodReasonUnschedulable, "the node doesn't match the pod's node selector"
+	p = p.DeepCopy()
+	p.Status.Conditions = []corev1.PodCondition{c}
+	_, _ = n.Client.CoreV1().Pods(p.Namespace).UpdateStatus(ctx, p, metav1.UpdateOptions{}) // after a conflict, the node sees the pod again
 }
 
 // forget removes a pod whose processes have ended from the API server.

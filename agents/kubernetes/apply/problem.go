@@ -1,0 +1,93 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	join "pentad.dev/pentad/agents/kubernetes/manifest"
+	"pentad.dev/pentad/federation/application"
+)
+
+// problem is an error with its effect on an Outcome.
+type problem struct {
+	health  application.Health
+	message string
+}
+
+func (p problem) Error() string { return p.message }
+
+func waiting(format string, args ...any) error {
+	return problem{application.Progressing, fmt.Sprintf(format, args...)}
+}
+
+func refused(format string, args ...any) error {
+	return problem{application.Refused, fmt.Sprintf(format, args...)}
+}
+
+var (
+	errNoKind   = refused("kind: the cluster doesn't serve this kind in this apiVersion; correct them, or install the CRD")
+	errNoSecret = waiting("the Secret must exist; create it in this cluster")
+)
+
+// denial matches the API server's message for a request that RBAC doesn't allow.
+var denial = regexp.MustCompile(`User "([^"]+)" cannot \w+ resource "([\w.-]+)" in API group "([\w.-]*)"(?: in the namespace "([\w-]+)")?`)
+
+// describe tells a refusal from an error that may pass, and adds the remedy where it is known.
+func describe(err error) problem {
+	var known problem
+	if errors.As(err, &known) {
+		return known
+	}
+	message := err.Error()
+	switch denied := denial.FindStringSubmatch(message); {
+	case denied != nil:
+		message = denied[0] + "; " + grant(denied[1], strings.TrimSuffix(denied[2]+"."+denied[3], "."), denied[4])
+	case apierrors.IsInvalid(err):
+		if strings.Contains(message, "immutable") || strings.Contains(message, "updates to statefulset spec") {
+			message += "; keep the old value, or give the object a new name"
+		}
+	case apierrors.IsForbidden(err), apierrors.IsBadRequest(err), apierrors.IsNotFound(err), apierrors.IsRequestEntityTooLargeError(err),
+		apierrors.IsMethodNotSupported(err), apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict):
+	case strings.Contains(message, "typed patch object"), strings.Contains(message, "denied the request"): // these may have the status 500
+	default:
+		return problem{application.Progressing, short(message)}
+	}
+	return problem{application.Refused, short(message)}
+}
+
+// grant says how to give a user the rights for a resource.
+func grant(user, resource, namespace string) string {
+	if !strings.HasSuffix(user, ":"+join.Deployer) {
+		return `apply the manifest that "pentad cluster upgrade --deploy" prints`
+	}
+	kubectl, role, verbs := "kubectl", "clusterrole", "get,list,watch,create,patch,delete"
+	if namespace != "" {
+		kubectl, role = "kubectl -n "+namespace, "role"
+	}
+	if resource == "secrets" {
+		verbs = "create"
+	}
+	return fmt.Sprintf("the cluster's administrator can allow it: %[1]s create %[2]s %[3]s --verb=%[4]s --resource=%[5]s && "+
+		"%[1]s create %[2]sbinding %[3]s --%[2]s=%[3]s --serviceaccount=%[6]s",
+		kubectl, role, join.Deployer+"-"+resource, verbs, resource, strings.TrimPrefix(user, "system:serviceaccount:"))
+}
+
+// short cuts the middle out of a long message. The API server puts the field before a value, and the reason after it.
+func short(message string) string {
+	if len(message) <= application.MaxText {
+		return message
+	}
+	const half = (application.MaxText - len(" ... ")) / 2
+	return strings.ToValidUTF8(message[:half]+" ... "+message[len(message)-half:], "")
+}
+
+func addProblem(outcome *application.Outcome, id, message string) {
+	if len(outcome.Problems) < application.MaxProblems {
+		outcome.Problems = append(outcome.Problems, application.Problem{Object: id, Message: short(message)})
+	}
+}

@@ -1,0 +1,132 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+)
+
+// remove carries out an order to remove. An inventory with another uid belongs to another Application of the same name.
+func (p *pass) remove(report *application.Report) {
+	stored := p.inventory.stored
+	if stored != nil && p.inventory.UID == p.order.UID {
+		if left := p.prune(func(*object) bool { return true }); len(left) > 0 {
+			report.Run = p.outcome(v1alpha1.ReleaseRef{}, left)
+			return
+		}
+		err := p.cluster.Resource(configMaps).Namespace(p.config.Namespace).Delete(p.ctx, stored.GetName(), *metav1.NewRVDeletionPrecondition(stored.GetResourceVersion()))
+		if ignoreNotFound(err) != nil {
+			p.unknown, p.again = short("delete the inventory: "+err.Error()), true
+			return
+		}
+	}
+	report.Removed = true
+}
+
+// pruneUnused removes what the order no longer has, once its replacement is ready. A failure is reported, but doesn't change the health.
+func (p *pass) pruneUnused(report *application.Report, objects, pulls []*object) {
+	used := map[string]bool{}
+	for _, o := range slices.Concat(objects, pulls) {
+		used[o.id] = true
+	}
+	// With an error, the list of objects may be incomplete.
+	applied := report.Run != nil && !slices.ContainsFunc(objects, func(o *object) bool { return o.err != nil || o.needs != nil || o.action != none })
+	left := p.prune(func(o *object) bool {
+		switch {
+		case used[o.id]:
+			return false
+		case o.role == rolePull, o.role == roleCanary && p.order.Canary == nil && report.Run != nil:
+			return true
+		case !applied:
+			return false
+		case o.role == roleCanary:
+			return report.Canary.Health == application.Ready
+		}
+		// A dropped autoscaler would fight over the replicas. Pods below a partition still need their old configuration.
+		return o.is(kindAutoscaler) || report.Run.Health == application.Ready && p.order.Partition == 0
+	})
+	if err := p.saveInventory(); err != nil {
+		p.unknown = short(err.Error())
+	}
+	for _, o := range left {
+		outcome := report.Run
+		if o.role == roleCanary && p.order.Canary == nil {
+			if report.Canary == nil {
+				report.Canary = &application.Outcome{Health: application.Progressing}
+			}
+			outcome = report.Canary
+		}
+		if o.role != rolePull {
+			addProblem(outcome, o.id, "prune: "+describe(o.err).message)
+		}
+	}
+}
+
+// prune discards the selected objects of the inventory in reverse order. It returns those that are still there, each with an error.
+func (p *pass) prune(selected func(*object) bool) (left []*object) {
+	var objects []*object
+	for _, id := range slices.Sorted(maps.Keys(p.inventory.Objects)) {
+		e := p.inventory.Objects[id]
+		kind, rest, _ := strings.Cut(id, "/")
+		o := &object{id: id, role: e.Role, resource: schema.GroupVersionResource{Group: schema.ParseGroupKind(kind).Group, Version: e.Version, Resource: e.Resource}}
+		o.namespace, o.name, _ = strings.Cut(rest, "/")
+		if selected(o) {
+			objects = append(objects, o)
+		}
+	}
+	slices.SortStableFunc(objects, byStage)
+	for _, o := range slices.Backward(objects) {
+		if o.err = p.discard(o); o.err != nil {
+			left, p.again = append(left, o), true
+			continue
+		}
+		delete(p.inventory.Objects, o.id)
+		delete(p.app.histories, o.id)
+	}
+	return left
+}
+
+// discard deletes or orphans an object, if it still belongs to the application. It returns nil once that is done.
+func (p *pass) discard(o *object) error {
+	if o.is("Secret", "Namespace") {
+		return nil
+	}
+	if err := p.fetch(o); err != nil {
+		return err
+	}
+	switch name, holds := owner(o.live); {
+	case name != p.app.name || !holds:
+		return nil
+	case handsOff(o.live):
+		return waiting("has the annotation %s; remove that, or delete the object", application.HandsOff)
+	case o.is(kindCRD, "PersistentVolumeClaim", "PersistentVolume"), p.order.Remove && p.order.Deletion == v1alpha1.DeletionOrphan && o.role == roleRun:
+		return p.patchMetadata(o, map[string]any{
+			"labels": map[string]any{application.NameLabel: nil}, "annotations": map[string]any{stampAnnotation: name + "/" + orphaned},
+		})
+	case o.live.GetDeletionTimestamp() == nil:
+		if err := p.delete(o); err != nil {
+			return err
+		}
+		if err := p.fetch(o); err != nil || o.live == nil {
+			return err
+		}
+	}
+	return waiting("is being deleted; its finalizers are %q", o.live.GetFinalizers())
+}
+
+// delete deletes the live object by its uid.
+func (p *pass) delete(o *object) error {
+	options := metav1.NewPreconditionDeleteOptions(string(o.live.GetUID()))
+	options.PropagationPolicy = new(metav1.DeletePropagationBackground) // by default, a Job leaves its pods behind
+	err := p.client(o).Delete(p.as(o.namespace), o.name, *options)
+	if err == nil && o.role != rolePull {
+		p.config.Log.Info("deleted an object", "application", p.app.name, "object", o.id)
+	}
+	return ignoreNotFound(err)
+}
