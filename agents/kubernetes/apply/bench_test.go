@@ -16,8 +16,8 @@ import (
 	"pentad.dev/pentad/federation/application"
 )
 
-// BenchmarkApply compares the agent with plain applies at the same concurrency. Each iteration is an application of five objects without pods.
-// The two take turns in batches, so that both meet a cluster of the same size. Use -benchtime 1000x.
+// BenchmarkApply compares the agent with plain applies at the same concurrency, for 1,000 applications of five objects without pods.
+// The two take turns in batches, so that both meet a cluster of the same size.
 func BenchmarkApply(b *testing.B) {
 	r := newRig(b, startMember(b), "bench")
 	r.run(configMap("warm", ""))
@@ -31,11 +31,7 @@ func BenchmarkApply(b *testing.B) {
 	config := rest.CopyConfig(r.Config)
 	config.QPS = -1
 	client := dynamic.NewForConfigOrDie(config)
-	n := 0
-	for b.Loop() {
-		n++
-	}
-	const batch = 100
+	const n, batch = 1000, 100
 	var plain, checking, applying time.Duration
 	for first := 0; first < n; first += batch {
 		last := min(first+batch, n) - 1
@@ -71,8 +67,8 @@ func BenchmarkApply(b *testing.B) {
 	b.ReportMetric(plain.Seconds(), "plain-s")
 	b.ReportMetric(checking.Seconds()/plain.Seconds(), "dry-run/plain")
 	b.ReportMetric(applying.Seconds()/plain.Seconds(), "apply/plain")
-	b.ReportMetric(float64(strings.Count(strings.Join(r.requests, ""), "GET "))/float64(n), "reads/op")
-	b.ReportMetric(float64(len(r.writes()))/float64(n), "writes/op")
+	b.ReportMetric(float64(strings.Count(strings.Join(r.requests, ""), "GET "))/float64(n), "reads/app")
+	b.ReportMetric(float64(len(r.writes()))/float64(n), "writes/app")
 }
 
 func (r *rig) timeUntilReady(assignments map[string]assignment) time.Duration {

@@ -30,7 +30,7 @@ func TestApplicationsInACluster(t *testing.T) {
 	t.Run("running", func(t *testing.T) {
 		for name, test := range map[string]func(*rig){
 			"writes": writesOnlyWhatChanges, "pruning": prunesLast, "removal": removesOnlyItsUID, "orphans": orphansKeepTheirPods,
-			"refusals": namesRefusals, "quota": namesQuotas, "bundle": bringsNamespaceAndCRD, "secrets": waitsForSecrets,
+			"refusals": namesRefusals, "quota": namesQuotas, "bundle": bringsNamespaceAndCRD, "passwords": waitsForSecrets,
 			"adoption": adoptsWithoutRestarts, "always": adoptsWhatDiffers, "drift": correctsDrift, "autoscaler": leavesReplicasToTheAutoscaler,
 			"partitions": followsPartitions, "jobs": runsAJobOnce, "pulls": pullsImages, "reasons": namesThePodsReason,
 			"canary": runsACanary, "hanging": outlastsHangingRequests, "rights": hasFewRightsOfItsOwn, "webhook": namesAWebhook,
@@ -213,7 +213,7 @@ schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, x-kub
 
 func waitsForSecrets(r *rig) {
 	v := r.release(deployment, secret)
-	r.assign(assignment{Next: v}, `"Progressing"`, "Secret/secrets/password", "must exist")
+	r.assign(assignment{Next: v}, `"Progressing"`, "Secret/passwords/password", "must exist")
 	r.assign(assignment{Run: v}, `"Progressing"`, "must exist")
 	r.wantExisting(false, deployment, secret)
 	r.create("test", secret)

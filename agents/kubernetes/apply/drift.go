@@ -93,6 +93,9 @@ func lost(wanted, live any, owned fieldSet, path []string) (paths [][]string) {
 			paths = append(paths, lost(wanted[name], fields[name], owned.child("f:"+name), append(path, "f:"+name))...)
 		}
 	case []any:
+		if !whole && len(owned) < len(wanted) { // one key must not stand for two items
+			return [][]string{path}
+		}
 		for i := 0; i < len(wanted) && !whole; i++ {
 			paths = append(paths, lostItem(wanted[i], owned, path)...)
 		}

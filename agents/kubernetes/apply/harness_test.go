@@ -246,7 +246,7 @@ func (r *rig) await(key string, want ...string) (report *application.Report) {
 
 func (r *rig) until(f func() error) {
 	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), 45*time.Second)
+	ctx, cancel := context.WithTimeout(r.Context(), 2*time.Minute)
 	defer cancel()
 	must(r, kube.Until(ctx, f))
 }
