@@ -109,6 +109,7 @@ var heavy = map[string][]string{
 	"github.com/go-sql-driver/mysql":          {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
 	"github.com/jackc/pgx":                    {"unitization/fence/postgres", "unitization/fence/patroni", "e2e-multicluster/stores", "dev"},
 	"github.com/spf13/cobra":                  {"cmd"},
+	"github.com/google/go-containerregistry":  {"cmd/pentad/internal/pack"},
 	"github.com/fsnotify/fsnotify":            {"agents/vm", "process/cut"},
 	"github.com/hashicorp/go-immutable-radix": {"federation/intent"},
 	module + "process/loopback":               {"process/loopback"}, // only for tests

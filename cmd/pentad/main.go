@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/config"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
+	"pentad.dev/pentad/cmd/pentad/internal/pack"
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
 	"pentad.dev/pentad/cmd/pentad/internal/token"
@@ -62,7 +63,7 @@ report).`,
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
 		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand(), newContextCommand()),
 		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand()),
-		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
+		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand(), pack.NewCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
 			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)...)

@@ -1,0 +1,70 @@
+package pack
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+const crdKind = "CustomResourceDefinition.apiextensions.k8s.io"
+
+// installEvents are the events of Helm and Argo CD whose hooks are a part of installing. Applying any other hook could destroy data.
+var installEvents = []string{"crd-install", "pre-install", "post-install", "pre-upgrade", "post-upgrade", "presync", "sync", "postsync"}
+
+func annotation(object *unstructured.Unstructured, key string) string {
+	value, _ := mapAt(object, "metadata", "annotations")[key].(string)
+	return value
+}
+
+// hook returns the annotation that makes an object a hook, or "", and whether the hook is a part of installing.
+func hook(object *unstructured.Unstructured) (text string, installs bool) {
+	for _, key := range []string{"helm.sh/hook", "argocd.argoproj.io/hook"} {
+		if events := annotation(object, key); events != "" {
+			return key + ": " + events, slices.ContainsFunc(strings.Split(events, ","), func(event string) bool {
+				return slices.Contains(installEvents, strings.ToLower(strings.TrimSpace(event)))
+			})
+		}
+	}
+	return "", false
+}
+
+// hookLeftOut says why a hook is left out, or "". CRDs stay: they are hooks only to come first, which they do anyway.
+func hookLeftOut(object *unstructured.Unstructured, keep bool) string {
+	switch text, installs := hook(object); {
+	case text == "" || installs && (keep || kindOf(object) == crdKind):
+		return ""
+	case installs:
+		return fmt.Sprintf("Pentad runs no hooks (%s); run it from your pipeline, or pass --keep-hooks to apply it as an ordinary object", text)
+	default:
+		return fmt.Sprintf("Pentad runs no hooks or tests (%s); run it yourself when you need it", text)
+	}
+}
+
+// differences names the annotations of other tools that Pentad doesn't honor.
+func differences(object *unstructured.Unstructured) (found []string) {
+	if text, _ := hook(object); text != "" {
+		found = append(found, text+" has no effect: it is applied with the other objects, and stays")
+	}
+	if annotation(object, "argocd.argoproj.io/sync-wave") != "" {
+		found = append(found, "argocd.argoproj.io/sync-wave has no effect: Pentad orders objects by kind")
+	}
+	if release := annotation(object, "meta.helm.sh/release-name"); release != "" {
+		found = append(found, fmt.Sprintf("it belongs to the Helm release %q: set spec.adopt to take it over, and don't run helm uninstall", release))
+	}
+	if slices.Contains([]string{"Namespace", "PersistentVolumeClaim", crdKind}, kindOf(object)) {
+		return found // never deleted
+	}
+	for _, keep := range []struct{ key, value string }{
+		{"helm.sh/resource-policy", "keep"},
+		{"argocd.argoproj.io/sync-options", "Prune=false"},
+		{"argocd.argoproj.io/sync-options", "Delete=false"},
+		{"kustomize.toolkit.fluxcd.io/prune", "disabled"},
+	} {
+		if strings.Contains(annotation(object, keep.key), keep.value) {
+			found = append(found, fmt.Sprintf("%s: %s has no effect: to keep the object, give it an Application of its own with deletion: Orphan", keep.key, keep.value))
+		}
+	}
+	return found
+}
