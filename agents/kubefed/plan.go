@@ -23,7 +23,7 @@ const (
 // Plan says how the clusters of a KubeFed host join an estate, and what of KubeFed's work remains.
 type Plan struct {
 	Clusters []Member `json:"clusters"`
-	// NotConverted has the types of objects that Pentad doesn't take over.
+	// NotConverted has the types of objects that joining doesn't take over.
 	NotConverted []Remaining `json:"notConverted"`
 	// Keep is the command after which KubeFed leaves the copies in the clusters alone when its own objects are deleted.
 	Keep []string `json:"keep,omitempty"`

@@ -44,10 +44,22 @@ type reader struct {
 	namespace string
 	// missing has the rights that the API server refuses, as "list kubefedclusters.core.kubefed.io".
 	missing []string
+	// answers has the API server's answers if keep is set.
+	answers [][]byte
+	keep    bool
 }
 
 // Read reads what KubeFed has in a host cluster. The namespace is the one in which KubeFed runs.
 func (a *Access) Read(ctx context.Context, namespace string) (*Host, error) {
+	r, err := a.reader(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
+	return r.host(ctx)
+}
+
+// reader returns a reader if the host has KubeFed.
+func (a *Access) reader(ctx context.Context, namespace string) (*reader, error) {
 	config := rest.CopyConfig(a.config)
 	config.QPS, config.Timeout, config.UserAgent = -1, patience, "pentad/"+process.Version() // one request follows the other
 	client, err := discovery.NewDiscoveryClientForConfig(config)
@@ -58,7 +70,7 @@ func (a *Access) Read(ctx context.Context, namespace string) (*Host, error) {
 	if err := r.find(ctx); err != nil {
 		return nil, err
 	}
-	return r.host(ctx)
+	return r, nil
 }
 
 // find returns an error unless the API server has KubeFed, in a version that this package knows.
@@ -192,6 +204,9 @@ func (r *reader) get(ctx context.Context, path string, query url.Values, into an
 	text, err := request.Do(ctx).Raw()
 	if err != nil {
 		return err
+	}
+	if r.keep {
+		r.answers = append(r.answers, text)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return fmt.Errorf("its answer can't be read: %w", err)

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Remaining is a type of KubeFed's objects that Pentad doesn't take over.
+// Remaining is a type of KubeFed's objects that joining doesn't take over.
 type Remaining struct {
 	Kind     string `json:"kind"`
 	Resource string `json:"resource"`
@@ -21,17 +21,17 @@ type Remaining struct {
 
 // advice says, by the type in the clusters, what to do about federated objects.
 var advice = map[schema.GroupKind]string{
-	namespace:        "create them in each cluster, before their content",
-	service:          "apply them to each cluster. Callers in other clusters reach those of exported namespaces through Pentad",
+	namespace:        "convert them, and delete them after their content",
+	service:          "convert them. Callers in other clusters reach those of exported namespaces through Pentad",
 	{Kind: "Secret"}: "let each cluster read the values from a store of secrets",
-	{Group: "autoscaling", Kind: "HorizontalPodAutoscaler"}: "apply them to each cluster, which then scales by itself",
+	{Group: "autoscaling", Kind: "HorizontalPodAutoscaler"}: "convert them. Each cluster goes on scaling by itself",
 }
 
 const (
-	otherwise        = "apply them to each cluster"
+	otherwise        = "convert them"
 	unserved         = "none can be read, because the API server doesn't serve this type: look at its FederatedTypeConfig"
 	disabled         = ". KubeFed doesn't propagate changes of this type at present, so clusters may differ"
-	aboutPreferences = "take over the replicas that KubeFed wrote into the overrides. Pentad doesn't move replicas"
+	aboutPreferences = "convert them. Each becomes spec.division of an Application"
 
 	preferenceKind     = "ReplicaSchedulingPreference"
 	preferenceResource = "replicaschedulingpreferences.scheduling.kubefed.io"

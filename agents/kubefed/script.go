@@ -60,7 +60,7 @@ func (s *script) member(m *Member) {
 }
 
 func (s *script) remaining(p *Plan) {
-	s.comment("Not converted: Pentad doesn't apply objects to clusters. Keep KubeFed for these, or move them to another tool, such as Argo CD.")
+	s.comment(`KubeFed still manages these objects. "pentad kubefed convert" turns them into Applications; for that, add --deploy to each join above.`)
 	s.comment("")
 	var table bytes.Buffer
 	rows := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)

@@ -20,7 +20,7 @@ func newKubefedCommand() *cobra.Command {
 		Short: "Move from KubeFed to Pentad",
 		Args:  cli.ExactArgs(),
 	}
-	cmd.AddCommand(newKubefedImportCommand())
+	cmd.AddCommand(newKubefedImportCommand(), newKubefedConvertCommand())
 	return cmd
 }
 
@@ -34,10 +34,10 @@ func newKubefedImportCommand() *cobra.Command {
 	var flags kubefedFlags
 	cmd := &cobra.Command{
 		Use:   "import --host-kubeconfig FILE",
-		Short: "Print the commands with which the clusters of KubeFed join, and what Pentad doesn't take over",
+		Short: "Print the commands with which the clusters of KubeFed join",
 		Long: `Read the clusters, the types and the placements of a KubeFed host cluster, and print a shell script: one "pentad cluster join" for each
 cluster, with the namespaces in which KubeFed places Services there. What needs a decision is a comment. At its end the script lists the
-objects that Pentad doesn't take over.
+federated types, which "pentad kubefed convert" takes over.
 
 The command changes nothing, and prints no content of federated objects. docs/guides/run/kubefed.md describes the whole way.`,
 		Example: `  pentad kubefed import --host-kubeconfig HOST --center-of cluster1=hz-a >join.sh
@@ -58,25 +58,37 @@ The command changes nothing, and prints no content of federated objects. docs/gu
 			})
 		},
 	}
-	all := cmd.Flags()
-	all.StringVar(&flags.kubeconfig, "host-kubeconfig", "", "a kubeconfig `file` for the host cluster of KubeFed. Its contexts for the other clusters are used too")
-	all.StringVar(&flags.context, "host-context", "", "the `name` of the host's context in this file (default: its current context)")
-	all.StringVar(&flags.namespace, "kubefed-namespace", "kube-federation-system", "the `namespace` that KubeFed runs in")
-	all.StringArrayVar(&flags.centers, "center-of", nil, "the Center of a cluster, as `CLUSTER=CENTER`; may be repeated (default: the Center with the name of its zone)")
+	flags.addHost(cmd, "a kubeconfig `file` for the host cluster of KubeFed. Its contexts for the other clusters are used too")
+	cmd.Flags().StringArrayVar(&flags.centers, "center-of", nil, "the Center of a cluster, as `CLUSTER=CENTER`; may be repeated (default: the Center with the name of its zone)")
 	cli.OutputFlag(cmd)
 	return cmd
 }
 
-// plan reads the host, and plans how its clusters join.
-func (f *kubefedFlags) plan(cmd *cobra.Command) (*kubefed.Plan, error) {
+// addHost adds the flags that name the host. usage is that of --host-kubeconfig.
+func (f *kubefedFlags) addHost(cmd *cobra.Command, usage string) {
+	all := cmd.Flags()
+	all.StringVar(&f.kubeconfig, "host-kubeconfig", "", usage)
+	all.StringVar(&f.context, "host-context", "", "the `name` of the host's context in this file (default: its current context)")
+	all.StringVar(&f.namespace, "kubefed-namespace", "kube-federation-system", "the `namespace` that KubeFed runs in")
+}
+
+func (f *kubefedFlags) checkHost(cmd *cobra.Command) error {
 	if err := cli.RefuseKubeconfig(cmd, "name the host cluster with --host-kubeconfig and --host-context"); err != nil {
-		return nil, err
+		return err
 	}
 	if f.kubeconfig == "" {
-		return nil, process.Usagef("--host-kubeconfig must name a kubeconfig file for the host cluster of KubeFed")
+		return process.Usagef("--host-kubeconfig must name a kubeconfig file for the host cluster of KubeFed")
 	}
 	if wrong := validation.IsDNS1123Label(f.namespace); len(wrong) > 0 {
-		return nil, process.Usagef("--kubefed-namespace: %q is not the name of a namespace: %s", f.namespace, wrong[0])
+		return process.Usagef("--kubefed-namespace: %q is not the name of a namespace: %s", f.namespace, wrong[0])
+	}
+	return nil
+}
+
+// plan reads the host, and plans how its clusters join.
+func (f *kubefedFlags) plan(cmd *cobra.Command) (*kubefed.Plan, error) {
+	if err := f.checkHost(cmd); err != nil {
+		return nil, err
 	}
 	centers, err := f.centersOf()
 	if err != nil {

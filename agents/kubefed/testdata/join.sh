@@ -35,15 +35,15 @@ pentad cluster join hz-a --center hz-a --export pay,shop |
 pentad cluster join sz-a --center sz-a |
   kubectl --kubeconfig /home/admin/host.yaml --context sz-a apply -f -
 
-# Not converted: Pentad doesn't apply objects to clusters. Keep KubeFed for these, or move them to another tool, such as Argo CD.
+# KubeFed still manages these objects. "pentad kubefed convert" turns them into Applications; for that, add --deploy to each join above.
 #
 #   KIND                         OBJECTS  WITH OVERRIDES  WHAT TO DO
-#   FederatedDeployment          1        1               apply them to each cluster
+#   FederatedDeployment          1        1               convert them
 #   FederatedJob                 0        0               none can be read, because the API server doesn't serve this type: look at its FederatedTypeConfig
-#   FederatedNamespace           2        0               create them in each cluster, before their content
+#   FederatedNamespace           2        0               convert them, and delete them after their content
 #   FederatedSecret              1        1               let each cluster read the values from a store of secrets. KubeFed doesn't propagate changes of this type at present, so clusters may differ
-#   FederatedService             3        0               apply them to each cluster. Callers in other clusters reach those of exported namespaces through Pentad
-#   ReplicaSchedulingPreference  1        0               take over the replicas that KubeFed wrote into the overrides. Pentad doesn't move replicas
+#   FederatedService             3        0               convert them. Callers in other clusters reach those of exported namespaces through Pentad
+#   ReplicaSchedulingPreference  1        0               convert them. Each becomes spec.division of an Application
 #
 # When you delete a federated object, KubeFed deletes its copies in the clusters too, unless the object has an annotation.
 # Delete a FederatedNamespace only when no other federated object is left in its namespace: otherwise KubeFed deletes their copies, despite the annotation.

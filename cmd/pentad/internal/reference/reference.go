@@ -23,7 +23,7 @@ Every read takes ~-o json~ and ~-o yaml~, with the same fields and the same exit
 nanoseconds. Exit status, unless a command says otherwise: 0 done, 1 failed, 2 a wrong command, flag, file or object (nothing was started or changed).
 An object that doesn't exist gives 1 or 2, depending on the command.
 
-These flags may stand before or after the command. Commands that work on local files ignore them; processes, ~relay clients~ and ~kubefed import~
+These flags may stand before or after the command. Commands that work on local files ignore them; processes, ~relay clients~ and ~kubefed~
 refuse them.
 `
 
