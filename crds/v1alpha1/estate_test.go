@@ -76,6 +76,12 @@ func happen(object Object) {
 			owned(0, 49, "rz01", "rz01.hz-a", "rz01.hz-b"), owned(50, 99, "rz02", "rz02.sh-a")}}
 	case *Switchover:
 		object.Status = SwitchoverStatus{Phase: PhasePlanned, PlanHash: "abc"}
+	case *Application:
+		object.Status.Phase = ApplicationChecking
+	case *Release:
+		object.Status.Verdict = ReleaseGood
+	case *Removal:
+		object.Status.Waiting = []string{"a"}
 	case *TrafficShift:
 		object.Status.Phase = ShiftPlanned
 	case *Estate:

@@ -10,6 +10,7 @@ import (
 	"io"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -55,8 +56,11 @@ func objects(ctx context.Context, c *client.Client) ([]byte, error) {
 		func() (runtime.Object, error) { return c.Unitizations().List(ctx, own) },
 		func() (runtime.Object, error) { return c.Switchovers().List(ctx, own) },
 		func() (runtime.Object, error) { return c.Estates().List(ctx, own) },
-		func() (runtime.Object, error) { return shifts(ctx, c, own) },
-		func() (runtime.Object, error) { return registries(ctx, c, own) },
+		func() (runtime.Object, error) { return items(c.TrafficShifts().List(ctx, own)) },
+		func() (runtime.Object, error) { return items(c.Registries().List(ctx, own)) },
+		func() (runtime.Object, error) { return items(c.Applications().List(ctx, own)) },
+		func() (runtime.Object, error) { return items(c.Releases().List(ctx, own)) },
+		func() (runtime.Object, error) { return items(c.Removals().List(ctx, own)) },
 	}
 	if len(lists) != len(v1alpha1.Kinds()) {
 		return nil, fmt.Errorf("%d kinds are compared, and there are %v: add the new ones", len(lists), v1alpha1.Kinds())
@@ -74,32 +78,19 @@ func objects(ctx context.Context, c *client.Client) ([]byte, error) {
 	return all.Bytes(), nil
 }
 
-// shifts lists the TrafficShifts, without the list's revision. A build below level 4 doesn't know the kind, so it holds none.
-func shifts(ctx context.Context, c *client.Client, options metav1.ListOptions) (runtime.Object, error) {
-	held := &v1alpha1.TrafficShiftList{}
-	list, err := c.TrafficShifts().List(ctx, options)
+// items returns a list without its revision. An older build doesn't know the kind, so it holds none.
+func items(list runtime.Object, err error) (runtime.Object, error) {
+	held := &metav1.List{}
 	if apierrors.IsNotFound(err) {
 		return held, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	held.Items = append(held.Items, list.Items...)
-	return held, nil
-}
-
-// registries lists the Registries, as shifts lists the TrafficShifts.
-func registries(ctx context.Context, c *client.Client, options metav1.ListOptions) (runtime.Object, error) {
-	held := &v1alpha1.RegistryList{}
-	list, err := c.Registries().List(ctx, options)
-	if apierrors.IsNotFound(err) {
-		return held, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	held.Items = append(held.Items, list.Items...)
-	return held, nil
+	return held, meta.EachListItem(list, func(item runtime.Object) error {
+		held.Items = append(held.Items, runtime.RawExtension{Object: item})
+		return nil
+	})
 }
 
 // state is what one server's backup holds.

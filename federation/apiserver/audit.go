@@ -8,10 +8,13 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/audit/policy"
 	auditlog "k8s.io/apiserver/plugin/pkg/audit/log"
+
+	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// auditBackend returns the backend and the rules of the audit log. The log contains changes with their bodies (no kind
-// holds a secret), reads without bodies, and nothing that tools request on their own.
+// auditBackend returns the backend and the rules of the audit log. The log contains changes with their bodies,
+// reads without bodies, and nothing that tools request on their own. It leaves out the bodies of Applications: they are large, and a refused one
+// may have the values of a Secret.
 func auditBackend(out io.Writer) (audit.Backend, audit.PolicyRuleEvaluator) {
 	rules := policy.NewPolicyRuleEvaluator(&auditinternal.Policy{
 		OmitStages: []auditinternal.Stage{auditinternal.StageRequestReceived},
@@ -22,6 +25,10 @@ func auditBackend(out io.Writer) (audit.Backend, audit.PolicyRuleEvaluator) {
 				Resources: []auditinternal.GroupResources{
 					{Group: "authentication.k8s.io"}, {Group: "authorization.k8s.io"},
 				},
+			},
+			{
+				Level:     auditinternal.LevelMetadata,
+				Resources: []auditinternal.GroupResources{{Group: v1alpha1.GroupName, Resources: []string{"applications", "applications/status"}}},
 			},
 			{
 				Level: auditinternal.LevelRequest,

@@ -23,14 +23,16 @@ func (e *estate) command(command *intentpb.Command) {
 }
 
 // conditioned raises the estate to the level at which objects get conditions.
-func (e *estate) conditioned() {
+func (e *estate) conditioned() { e.raiseTo(v1alpha1.ConditionsLevel) }
+
+func (e *estate) raiseTo(level uint32) {
 	e.t.Helper()
 	e.command(&intentpb.Command{Operation: &intentpb.Command_SetServer{SetServer: &intentpb.SetServer{Server: &intentpb.Server{
 		Name: "s1", Region: "hangzhou", Center: "hz-a", Folder: uuid.NewString(), Raft: "127.0.0.1:1", Grpc: "127.0.0.1:2",
-		Api: "127.0.0.1:3", Level: v1alpha1.ConditionsLevel, Version: "test", Voter: true,
+		Api: "127.0.0.1:3", Level: level, Version: "test", Voter: true,
 	}}}})
 	e.command(&intentpb.Command{Operation: &intentpb.Command_RaiseLevel{RaiseLevel: &intentpb.RaiseLevel{
-		Level: v1alpha1.ConditionsLevel,
+		Level: level,
 	}}})
 }
 

@@ -17,7 +17,7 @@ import (
 )
 
 // timeFields finds the durations and times of Pentad's kinds in JSON and YAML, with their values.
-var timeFields = regexp.MustCompile(`\b(?:request|connect|duration|deadline|timeout|delay|interval|ejectFor|hold|warmUp)["']?[ \t]*:[ \t]*["']?([^"',}\s]*)`)
+var timeFields = regexp.MustCompile(`\b(?:request|connect|duration|deadline|timeout|delay|interval|ejectFor|hold|warmUp|soak|coverAfter|maxMeanLatency)["']?[ \t]*:[ \t]*["']?([^"',}\s]*)`)
 
 // refuseInvalidTimes refuses invalid durations and times, with the field, the value and an example. The errors of the
 // library's decoders contain none of these, and differ from each other. It decodes a request a second time only if a

@@ -173,8 +173,7 @@ func (e *entry) put(object, prev *Object, statusOnly bool) (added bool) {
 		e.setDeleted(object.Name, false)
 	}
 	e.events = append(e.events, Event{
-		Revision: object.Revision, Kind: object.Kind, Name: object.Name, Object: object, Prev: prev,
-		after: e.state.objects, statusOnly: statusOnly,
+		Revision: object.Revision, Kind: object.Kind, Name: object.Name, Object: object, Prev: prev, statusOnly: statusOnly,
 	})
 	return added
 }
@@ -190,6 +189,6 @@ func (e *entry) remove(prev *Object) {
 		e.state.expiries = before
 	}
 	e.events = append(e.events, Event{
-		Revision: revision, Kind: prev.Kind, Name: prev.Name, Prev: prev, after: e.state.objects,
+		Revision: revision, Kind: prev.Kind, Name: prev.Name, Prev: prev,
 	})
 }

@@ -102,7 +102,7 @@ func New(config Config) (*FSM, error) {
 		membersChanged: make(chan struct{}),
 	}
 	for _, kind := range f.kinds() {
-		f.histories[kind] = newHistory(config.History, f.state.objects, f.state.revision)
+		f.histories[kind] = newHistory(config.History, f.state.revision)
 	}
 	return f, nil
 }

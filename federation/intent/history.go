@@ -3,6 +3,7 @@ package intent
 import (
 	"context"
 	"fmt"
+	"math"
 	"sort"
 	"time"
 )
@@ -10,12 +11,18 @@ import (
 // maxBatch is the largest number of events that one call of Next returns.
 const maxBatch = 64
 
+// maxHistoryBytes limits the JSON of the replaced and deleted objects that the history of one kind keeps in memory.
+const maxHistoryBytes = 16 << 20
+
 // history holds the latest changes of one kind. Each kind has its own limit, so that frequent changes of one kind
 // don't end the watches of another.
 type history struct {
 	keep int
-	// base is the state before the first event, and compacted is its revision.
-	base      objects
+	// bytes is the size of the previous objects of all events.
+	bytes int
+	// base holds the objects before the first event, and compacted is its revision. The trees of a history contain only its kind. Otherwise a
+	// kind that seldom changes would keep old versions of all other objects in memory.
+	base      tree[*Object]
 	compacted uint64
 	events    []Event
 	// first is the number of events[0], counted since the process started. So the position of a cursor stays valid
@@ -25,12 +32,25 @@ type history struct {
 	wake chan struct{}
 }
 
-func newHistory(keep int, base objects, revision uint64) *history {
-	return &history{keep: keep, base: base, compacted: revision, wake: make(chan struct{})}
+func newHistory(keep int, revision uint64) *history {
+	return &history{keep: keep, compacted: revision, wake: make(chan struct{})}
 }
 
 func (h *history) add(e Event) {
-	h.events = append(h.events, e)
+	before, _ := h.at(math.MaxUint64)
+	if k := key(e.Kind, e.Name); e.Deleted() {
+		e.after = before.without(k)
+	} else {
+		e.after, _, _ = before.with(k, e.Object)
+	}
+	h.events, h.bytes = append(h.events, e), h.bytes+e.Prev.size()
+	if h.bytes > maxHistoryBytes {
+		n := 0
+		for left := h.bytes; left > maxHistoryBytes*3/4; n++ {
+			left -= h.events[n].Prev.size()
+		}
+		h.drop(n)
+	}
 	if len(h.events) > h.keep+h.keep/4 { // in batches, because dropping copies the rest
 		h.drop(len(h.events) - h.keep)
 	}
@@ -47,16 +67,23 @@ func (h *history) drop(n int) {
 	if n <= 0 {
 		return
 	}
+	for _, e := range h.events[:n] {
+		h.bytes -= e.Prev.size()
+	}
 	last := h.events[n-1]
 	h.compacted, h.base = last.Revision, last.after
 	h.events = append(make([]Event, 0, len(h.events)), h.events[n:]...)
 	h.first += uint64(n)
 }
 
-// reset forgets all events, and starts again from base.
-func (h *history) reset(base objects, revision uint64) {
+// reset forgets all events, and starts again from the objects of its kind.
+func (h *history) reset(kind string, all objects, revision uint64) {
 	h.first += uint64(len(h.events))
-	h.events, h.base, h.compacted = nil, base, revision
+	h.events, h.base, h.compacted, h.bytes = nil, tree[*Object]{}, revision, 0
+	all.scan(kind, "", func(o *Object) bool {
+		h.base, _, _ = h.base.with(key(kind, o.Name), o)
+		return true
+	})
 	h.notify()
 }
 
@@ -65,9 +92,9 @@ func (h *history) after(revision uint64) int {
 	return sort.Search(len(h.events), func(i int) bool { return h.events[i].Revision > revision })
 }
 
-func (h *history) at(revision uint64) (objects, bool) {
+func (h *history) at(revision uint64) (tree[*Object], bool) {
 	if revision < h.compacted {
-		return objects{}, false
+		return tree[*Object]{}, false
 	}
 	if n := h.after(revision); n > 0 {
 		return h.events[n-1].after, true

@@ -28,8 +28,8 @@ type Event struct {
 	Object *Object
 	// Prev is the object before the change. It is nil for a creation.
 	Prev *Object
-	// after is the state after the change. Lists at an exact revision read it.
-	after objects
+	// after holds the objects of the kind after the change. The history sets it, for lists at an exact revision.
+	after tree[*Object]
 	// statusOnly is true if the state machine changed only the status.
 	statusOnly bool
 }
@@ -44,6 +44,14 @@ func (o *Object) Declared() v1alpha1.Object {
 		return nil
 	}
 	return o.decoded
+}
+
+// size returns the bytes of the object's JSON, or 0 if there is no object.
+func (o *Object) size() int {
+	if o == nil {
+		return 0
+	}
+	return len(o.Value)
 }
 
 func (o *Object) proto() *intentpb.Object {

@@ -24,7 +24,7 @@ func checkOperation(command *intentpb.Command) error {
 	case *intentpb.Command_Create:
 		return errors.Join(checkSubject(o.Create), checkValue(o.Create.GetValue()))
 	case *intentpb.Command_Update:
-		return errors.Join(checkSubject(o.Update), checkValue(o.Update.GetValue()),
+		return errors.Join(checkSubject(o.Update), checkSize(o.Update.GetValue(), MaxUpdate(o.Update.GetKind())),
 			positive("expect_revision", o.Update.GetExpectRevision(), "the revision of the object that is replaced"))
 	case *intentpb.Command_Delete:
 		return errors.Join(checkSubject(o.Delete),
@@ -95,9 +95,11 @@ func checkSubject(o interface {
 	return named("name", o.GetName())
 }
 
-func checkValue(value []byte) error {
-	if len(value) == 0 || len(value) > MaxValue {
-		return fmt.Errorf("value of %d bytes: must have 1 to %d", len(value), MaxValue)
+func checkValue(value []byte) error { return checkSize(value, MaxValue) }
+
+func checkSize(value []byte, limit int) error {
+	if len(value) == 0 || len(value) > limit {
+		return fmt.Errorf("value of %d bytes: must have 1 to %d", len(value), limit)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -102,7 +103,8 @@ func (e *entry) succeed(deleted *Object) {
 			continue
 		}
 		object.GetObjectKind().SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(rules.Name))
-		object.SetUID(types.UID(uuid.NewSHA1(uuid.Nil, []byte(key(rules.Name, string(deleted.decoded.GetUID())))).String()))
+		sum := sha256.Sum256([]byte(key(rules.Name, string(deleted.decoded.GetUID()))))
+		object.SetUID(types.UID(uuid.UUID(sum[:16]).String()))
 		object.SetGeneration(1)
 		object.SetCreationTimestamp(metav1.NewTime(e.at.Truncate(time.Second)))
 		value, _ := json.Marshal(object) // the types of the API can always be encoded

@@ -39,8 +39,8 @@ func (f *FSM) replace(next state, answers *answers) {
 	if !f.config.broken.has(brokenCursors) {
 		f.restores++
 	}
-	for _, h := range f.histories {
-		h.reset(next.objects, next.revision)
+	for kind, h := range f.histories {
+		h.reset(kind, next.objects, next.revision)
 	}
 	f.restartFeed()
 	f.notifyOwnership()

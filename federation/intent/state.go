@@ -45,9 +45,10 @@ type objects struct {
 	// tree holds the objects by kind, a NUL byte, and name.
 	tree tree[*Object]
 	// references holds the names of objects by what they refer to. See referenceKey.
-	references tree[string]
-	world      *lazyWorld
-	expiries   expiries
+	references   tree[string]
+	world        *lazyWorld
+	expiries     expiries
+	applications applications
 }
 
 func newObjects() objects {
@@ -61,7 +62,7 @@ func (o objects) get(kind, name string) (*Object, bool) { return o.tree.get(key(
 // with returns a copy of o in which an object is added or replaced.
 func (o objects) with(object *Object) objects {
 	tree, prev, replaced := o.tree.with(key(object.Kind, object.Name), object)
-	next := objects{tree: tree, references: o.references, world: o.worldAfter(prev, object), expiries: o.expiries}
+	next := objects{tree: tree, references: o.references, world: o.worldAfter(prev, object), expiries: o.expiries, applications: o.applications.after(prev, object)}
 	k := referenceKey(object)
 	if replaced {
 		if was := referenceKey(prev); was != k {
@@ -79,7 +80,7 @@ func (o objects) with(object *Object) objects {
 // without returns a copy of o without an object, which must be in o.
 func (o objects) without(object *Object) objects {
 	tree := o.tree.without(key(object.Kind, object.Name))
-	next := objects{tree: tree, references: o.references, world: o.worldAfter(object, nil), expiries: o.expiries}
+	next := objects{tree: tree, references: o.references, world: o.worldAfter(object, nil), expiries: o.expiries, applications: o.applications.after(object, nil)}
 	if object.Kind == v1alpha1.KindCluster {
 		next.expiries = o.expiries.without(object.Name)
 	}

@@ -101,5 +101,5 @@ func (f *FSM) ViewAt(kind string, revision uint64) (View, error) {
 	if !ok {
 		return View{}, ErrCompacted
 	}
-	return View{revision: revision, only: kind, objects: at}, nil
+	return View{revision: revision, only: kind, objects: objects{tree: at}}, nil
 }

@@ -50,6 +50,9 @@ func (r references) levelRefusals(ctx context.Context, object v1alpha1.Object) f
 }
 
 func (r references) missingWarnings(ctx context.Context, object, old v1alpha1.Object) (all []string) {
+	if ctx.Value(dryRunKey{}) == nil {
+		return nil
+	}
 	_, missing := splitMissing(ctx, object, r.refusals(object, old))
 	for _, err := range shorten(missing) {
 		all = append(all, fmt.Sprintf("%s: %v is not declared yet: declare it before you apply this object", err.Field, err.BadValue))

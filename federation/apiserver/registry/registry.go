@@ -183,7 +183,7 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	errs = append(errs, drainRefusals(object, old, view.Lookup())...)
 	unfit := r.policyRefusals(object, old)
 	if len(unfit)+len(invalid) == 0 {
-		unfit = r.sizeRefusals(object, old, view.Lookup())
+		unfit = append(r.sizeRefusals(object, old, view.Lookup()), applicationRefusals(view, object, old)...)
 	}
 	errs = append(errs, unfit...)
 	if !r.planted.AnyPermit.Active() {
@@ -206,7 +206,8 @@ func (r references) warnings(ctx context.Context, object, old v1alpha1.Object) [
 	if _, names := object.(*v1alpha1.ServicePolicy); names && old == nil && r.services != nil { // the service never changes
 		services = r.services()
 	}
-	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old))
+	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old),
+		applicationWarnings(r.lookup(), object))
 }
 
 // catchUp waits until this replica has everything that was acknowledged before the call.

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -38,13 +39,29 @@ var (
 // ShortNames implements rest.ShortNamesProvider.
 func (r *mainREST) ShortNames() []string { return r.kind.Called().Short }
 
-// Categories implements rest.CategoriesProvider.
-func (r *mainREST) Categories() []string { return []string{category} }
+// Categories implements rest.CategoriesProvider. Releases stay out, because they are many and large.
+func (r *mainREST) Categories() []string {
+	if r.kind.Called().Kind == v1alpha1.KindRelease {
+		return nil
+	}
+	return []string{category}
+}
+
+// writable returns an error for the kinds that only servers create and change. Operators may delete their objects.
+func (r *mainREST) writable(name string) error {
+	if kind := r.kind.Called().Kind; kind == v1alpha1.KindRelease || kind == v1alpha1.KindRemoval {
+		return apierrors.NewForbidden(r.DefaultQualifiedResource, name, fmt.Errorf("only Pentad writes a %s: change or delete the Application instead", kind))
+	}
+	return nil
+}
 
 // Create implements rest.Creater.
 func (r *mainREST) Create(ctx context.Context, obj runtime.Object, validate rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
 	object := obj.(v1alpha1.Object)
+	if err := r.writable(object.GetName()); err != nil {
+		return nil, err
+	}
 	if err := r.admitNew(ctx, object, object.GetName()); err != nil {
 		return nil, err
 	}
@@ -54,6 +71,9 @@ func (r *mainREST) Create(ctx context.Context, obj runtime.Object, validate rest
 // Update implements rest.Updater. Server-side apply of a missing object also calls it, and creates the object.
 func (r *mainREST) Update(ctx context.Context, name string, info rest.UpdatedObjectInfo, create rest.ValidateObjectFunc,
 	update rest.ValidateObjectUpdateFunc, allowCreate bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
+	if err := r.writable(name); err != nil {
+		return nil, false, err
+	}
 	admitted := admittedInfo{UpdatedObjectInfo: info, main: r, name: name}
 	return r.Store.Update(withDryRun(ctx, options.DryRun), name, admitted, create, update, allowCreate, options)
 }
@@ -69,6 +89,9 @@ type admittedInfo struct {
 func (i admittedInfo) UpdatedObject(ctx context.Context, old runtime.Object) (runtime.Object, error) {
 	was := old.(v1alpha1.Object)
 	obj, err := i.UpdatedObjectInfo.UpdatedObject(ctx, old)
+	if _, ok := old.(*v1alpha1.Application); ok {
+		err = withoutInput(err)
+	}
 	switch {
 	case err != nil && was.GetUID() == "":
 		return nil, i.main.uidAtCreate(i.name, err)

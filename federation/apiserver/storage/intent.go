@@ -119,9 +119,13 @@ func (s Intent) Watch(revision uint64) (Cursor, error) {
 // write couldn't be replicated, and 504 if it may or may not have been. So a client knows whether it can repeat the
 // request.
 func (s Intent) Propose(ctx context.Context, w Write) (Outcome, error) {
-	if len(w.Value) > intent.MaxValue {
+	limit := intent.MaxValue
+	if w.Expect != 0 {
+		limit = intent.MaxUpdate(s.Kind)
+	}
+	if len(w.Value) > limit {
 		return Outcome{}, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
-			"%s %q has %d bytes as stored, at most %d are allowed", s.Kind, s.name(w.Key), len(w.Value), intent.MaxValue))
+			"%s %q has %d bytes as stored, at most %d are allowed", s.Kind, s.name(w.Key), len(w.Value), limit))
 	}
 	result, err := s.Command(ctx, s.name(w.Key), s.command(w))
 	if err != nil {

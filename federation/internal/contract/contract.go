@@ -143,8 +143,8 @@ type Controller[O v1alpha1.Object] struct {
 	List    func(v View, about answers.About) any
 }
 
-// Reconciler returns the next step of an object. After an error it is called again, with growing pauses. The objects of one kind
-// are reconciled one at a time.
+// Reconciler returns the next step of an object. After an error it is called again, with growing pauses. Calls for one object
+// never overlap, but those for different objects do.
 type Reconciler[O v1alpha1.Object] func(ctx context.Context, r Request[O]) (Result, error)
 
 // Request is the input of a Reconciler. It must not change Object.

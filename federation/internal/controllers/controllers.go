@@ -5,6 +5,7 @@ import (
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers/application"
 	"pentad.dev/pentad/federation/internal/controllers/registry"
+	"pentad.dev/pentad/federation/internal/controllers/removal"
 	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
 )
 
@@ -12,6 +13,7 @@ import (
 func All() []*contract.Any {
 	return []*contract.Any{
 		trafficshift.Kind.Any(),
+		removal.Kind.Any(),
 		registry.Kind.Any(),
 		application.Kind.Any(),
 	}

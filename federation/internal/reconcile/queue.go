@@ -1,7 +1,7 @@
 // Package reconcile runs the controllers of the kinds that act.
 //
-// While a server leads, each kind has a work queue and one worker, so a slow kind doesn't delay another. Changes of objects and of the
-// agents' reports fill the queue. The worker calls the object's Reconciler and proposes the result. The state machine refuses a step
+// While a server leads, each kind has a work queue and its own workers, so a slow kind doesn't delay another. Changes of objects and of the
+// agents' reports fill the queue. A worker calls the object's Reconciler and proposes the result. The state machine refuses a step
 // that was computed from an older revision of the object, so a deposed leader can do no harm.
 package reconcile
 
@@ -28,6 +28,9 @@ import (
 
 // After a failure, the pause before the next attempt grows from firstPause to longestPause.
 const firstPause, longestPause = 100 * time.Millisecond, 10 * time.Second
+
+// workers is how many objects of a kind are reconciled at once. A worker mostly waits for its proposal, and Raft commits those together.
+const workers = 16
 
 // Config holds the dependencies of the controllers. All fields must be set.
 type Config struct {
@@ -81,7 +84,9 @@ func (all Controllers) Lead(ctx context.Context) {
 		if c.Kind.Report != "" {
 			group.Go(func() { t.watchReports(ctx) })
 		}
-		group.Go(func() { t.work(ctx) })
+		for range workers {
+			group.Go(func() { t.work(ctx) })
+		}
 	}
 	group.Wait()
 }
@@ -90,7 +95,8 @@ func (all Controllers) Lead(ctx context.Context) {
 type term struct {
 	*Controller
 	queue workqueue.TypedRateLimitingInterface[string]
-	// objects has the objects by name. Only the worker uses it.
+	// mu guards the map objects. The queue gives each name to one worker at a time.
+	mu      sync.Mutex
 	objects map[string]*Object
 }
 
@@ -116,8 +122,10 @@ func (t *term) work(ctx context.Context) {
 func (t *term) reconcile(ctx context.Context, name string) (after time.Duration, ok bool) {
 	view := t.cfg.Machine.View()
 	stored, exists := view.Get(t.Kind.Name, name)
+	t.mu.Lock()
 	if !exists {
 		delete(t.objects, name)
+		t.mu.Unlock()
 		return 0, true
 	}
 	o, uid := t.objects[name], stored.Declared().GetUID()
@@ -125,6 +133,7 @@ func (t *term) reconcile(ctx context.Context, name string) (after time.Duration,
 		o = &Object{UID: uid, Reconciler: t.NewReconciler()}
 		t.objects[name] = o
 	}
+	t.mu.Unlock()
 	return o.Step(ctx, t.cfg, view, stored)
 }
 
@@ -154,6 +163,9 @@ func (t *term) watch(ctx context.Context, kind string) {
 			for _, change := range changes {
 				t.changed(change)
 			}
+			if len(changes) > 0 && slices.Contains(t.Kind.Watches, kind) {
+				t.addAll(t.cfg.Machine.View())
+			}
 		}
 		if ctx.Err() == nil && !errors.Is(err, intent.ErrCompacted) {
 			t.cfg.Log.Error("failed to watch a kind for a controller", "kind", kind, "error", err)
@@ -165,9 +177,6 @@ func (t *term) watch(ctx context.Context, kind string) {
 func (t *term) changed(change intent.Event) {
 	if change.Kind == t.Kind.Name {
 		t.queue.Add(change.Name)
-	}
-	if slices.Contains(t.Kind.Watches, change.Kind) {
-		t.addAll(t.cfg.Machine.View())
 	}
 	for _, owner := range cmp.Or(change.Object, change.Prev).Declared().GetOwnerReferences() {
 		if owner.Kind == t.Kind.Name {
@@ -181,33 +190,46 @@ func (t *term) watchReports(ctx context.Context) {
 	feeds := t.cfg.Env.Feeds
 	watch := feeds.Watch()
 	defer watch.Close()
-	hashes := map[feed.ID]map[string]uint64{}
+	cursors := map[feed.ID]*feed.Cursor{}
+	defer func() {
+		for _, cursor := range cursors {
+			cursor.Close()
+		}
+	}()
 	for ids := feeds.IDs(); ; ids = watch.Changed() {
 		for _, id := range ids {
 			if _, source, _ := model.SplitFeedID(id); source != model.ReportsSource {
 				continue
 			}
-			was, now := hashes[id], map[string]uint64{}
-			if log, ok := feeds.Get(id); ok {
-				for r := range log.All() {
-					if r.Kind == t.Kind.Report {
-						now[r.Key] = r.Hash
-					}
-				}
+			if log, ok := feeds.Get(id); ok && cursors[id] == nil {
+				cursors[id] = log.Cursor(feed.Position{})
 			}
-			for _, reports := range []map[string]uint64{was, now} {
-				for name := range reports {
-					if was[name] != now[name] {
-						t.queue.Add(name)
-					}
-				}
+			if cursor := cursors[id]; cursor != nil {
+				t.reported(cursor)
 			}
-			hashes[id] = now
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-watch.C():
+		}
+	}
+}
+
+// reported reads what has changed in one cluster's reports. A reset doesn't say which reports are gone, so it queues all objects.
+func (t *term) reported(cursor *feed.Cursor) {
+	batch, ok := cursor.Next()
+	if ok && batch.Reset {
+		t.addAll(t.cfg.Machine.View())
+		return
+	}
+	for _, r := range batch.Records {
+		switch {
+		case r.Kind != t.Kind.Report:
+		case t.Kind.Reported != nil:
+			t.queue.Add(t.Kind.Reported(r.Key))
+		default:
+			t.queue.Add(r.Key)
 		}
 	}
 }

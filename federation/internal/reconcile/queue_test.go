@@ -49,6 +49,9 @@ func lead(t *testing.T) *leader {
 	l.createCenter("a")
 
 	reconciler := func(_ context.Context, r contract.Request[*v1alpha1.Center]) (contract.Result, error) {
+		if r.Object.Name == "slow" {
+			<-t.Context().Done()
+		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.calls = append(l.calls, r.Object.Name)
@@ -149,5 +152,17 @@ func TestAnObjectIsReconciledAgainAfterAnErrorOrOnRequest(t *testing.T) {
 		l.reconciles("before RequeueAfter")
 		time.Sleep(2 * time.Second)
 		l.reconciles("after RequeueAfter", "b")
+	})
+}
+
+func TestASlowObjectDelaysNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := lead(t)
+		l.createCenter("slow")
+		l.createCenter("b")
+		l.reconciles("while another reconciler waits", "b")
+		_, err := l.reports.Begin(2, nil)
+		l.must(err)
+		l.reconciles("after an agent has replaced all reports", "a", "b")
 	})
 }
