@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"pentad.dev/pentad/client"
@@ -33,6 +35,7 @@ func writeAllChecks(out io.Writer, s *v1alpha1.Switchover, e *client.Explanation
 			plain.Line(out, "WARNING: cell %s, service %s: %s", t.Cell, t.Service, problem)
 		}
 	}
+	writeTargetWorkloads(out, s, e.Workloads)
 	if s.Status.Phase != v1alpha1.PhasePlanned || s.Spec.Mode == v1alpha1.SwitchoverDisaster {
 		return
 	}
@@ -44,6 +47,29 @@ func writeAllChecks(out io.Writer, s *v1alpha1.Switchover, e *client.Explanation
 		plain.Line(out, "The servers refuse the approval while a target cell is red, unless it has --ignore-precheck.")
 	} else if pause > 0 {
 		plain.Line(out, "WAIT %s before you approve, until %s.", pause, time.Now().Add(pause).Format("15:04:05 MST"))
+	}
+}
+
+// writeTargetWorkloads writes the releases and replicas of the Applications in the target cells.
+func writeTargetWorkloads(out io.Writer, s *v1alpha1.Switchover, all []answers.TargetWorkload) {
+	var rows [][]string
+	for _, w := range all[:min(len(all), shownCells)] {
+		release, ready := "unknown", "unknown"
+		if w.Ready != nil {
+			release, ready = fmt.Sprint(w.Release), fmt.Sprint(*w.Ready)
+		}
+		rows = append(rows, []string{strings.Join(w.Cells, ","), w.Cluster, w.Application, w.Workload, release, ready, fmt.Sprint(w.Needed), cmp.Or(w.Waits, "ready")})
+	}
+	_ = plain.Section(out, []string{"TARGET CELL", "CLUSTER", "APPLICATION", "WORKLOAD", "RELEASE", "READY", "NEEDED", "STATE"}, rows)
+	if more := len(all) - len(rows); more > 0 {
+		plain.Line(out, "and %d more: see `pentad switchover explain %s -o yaml`", more, s.Name)
+	}
+	switch {
+	case len(all) == 0 || all[0].Waits == "" || s.Status.Phase != v1alpha1.PhasePlanned:
+	case s.Spec.Mode == v1alpha1.SwitchoverDisaster:
+		plain.Line(out, "WARNING: a Disaster doesn't wait for these workloads. Calls may fail until they are ready.")
+	default:
+		plain.Line(out, "The approval scales these workloads. Writes go on until all are ready; only then do the shards move.")
 	}
 }
 

@@ -50,6 +50,10 @@ type Config struct {
 	// Unserved describes the target cells of a switchover at which calls would fail now. A description must stay the same while its cause
 	// lasts. If it is nil, switchovers don't check their targets.
 	Unserved func(switchover string) []string
+	// Unready returns what the applications in the target cells of a switchover still lack, or an empty string. If it is nil, no freeze waits.
+	Unready func(switchover string) string
+	// RedStores describes the red checks of a switchover's stores. It must be set if Unready is.
+	RedStores func(switchover string) []string
 	// Conflicts returns, by cluster, the ports of its services that other clusters declare differently. If it is nil,
 	// port conflicts are not reported.
 	Conflicts func() map[string][]string
@@ -82,7 +86,7 @@ func (c Config) Validate() error {
 	for field, missing := range map[string]bool{
 		"machine": c.Machine == nil, "propose": c.Propose == nil, "progress": c.Progress == nil,
 		"hearings": c.Hearings == nil, "feeds": c.Feeds == nil,
-		"log": c.Log == nil,
+		"log": c.Log == nil, "redStores": c.Unready != nil && c.RedStores == nil,
 	} {
 		if missing {
 			errs = append(errs, errors.New("controller: "+field+": must be set"))

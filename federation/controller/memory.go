@@ -20,6 +20,8 @@ type memory struct {
 	phases map[phaseKey]sighting
 	// tolerated records, by uid, the unserved targets of a running switchover when the leader first saw it.
 	tolerated map[string][]string
+	// scaling records, by uid, the switchovers that wait for replicas.
+	scaling map[string]*scaling
 	// closed records when the leader first saw that a session was closed.
 	closed map[string]time.Time
 	// first records when the leader first saw each session. last records when a server last heard from the session;
@@ -47,7 +49,7 @@ type term struct {
 func newMemory() *memory {
 	return &memory{
 		phases: map[phaseKey]sighting{}, closed: map[string]time.Time{}, first: map[string]time.Time{},
-		last: map[string]time.Time{}, longest: map[string]term{}, tolerated: map[string][]string{},
+		last: map[string]time.Time{}, longest: map[string]term{}, tolerated: map[string][]string{}, scaling: map[string]*scaling{},
 	}
 }
 
@@ -69,6 +71,7 @@ func (m *memory) see(s switchover.State, revision uint64, now time.Time) {
 		if !present[key.uid] {
 			delete(m.phases, key)
 			delete(m.tolerated, key.uid)
+			delete(m.scaling, key.uid)
 		}
 	}
 	for id, session := range s.Sessions {

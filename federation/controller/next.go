@@ -48,8 +48,9 @@ type heard struct {
 	term uint64
 	// level is the level of the estate.
 	level uint32
-	// unserved is Config.Unserved.
-	unserved func(switchover string) []string
+	// unserved, redStores and unready are those of Config.
+	unserved, redStores func(switchover string) []string
+	unready             func(switchover string) string
 }
 
 // progress is the latest report about a session.
@@ -128,7 +129,9 @@ func (n *round) advance(o *switchover.Switchover) {
 	seen := n.memory.phases[phaseKey{o.UID, o.Phase}]
 	switch o.Phase {
 	case switchover.PhaseApproved:
-		n.freeze(o, seen)
+		if !n.awaitScaling(o) {
+			n.freeze(o, n.memory.phases[phaseKey{o.UID, o.Phase}]) // the end of that wait renews the sighting
+		}
 	case switchover.PhaseFrozen, switchover.PhaseFencing:
 		n.waitOut(o) // the end of the old store's permit also proves that the store is fenced
 	case switchover.PhaseCaughtUp:

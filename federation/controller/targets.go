@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -39,9 +38,7 @@ func (n *round) targetLost(o *switchover.Switchover) bool {
 	}
 	for _, lack := range n.unserved(o) {
 		if !slices.Contains(n.memory.tolerated[o.UID], lack) {
-			n.propose(o, lack, &intentpb.Command{Operation: &intentpb.Command_Abort{Abort: &intentpb.Abort{
-				Switchover: o.Name, Uid: o.UID, Reason: lack + " any more: start its instances, and create another switchover",
-			}}})
+			n.abort(o, lack+" any more: start its instances, and create another switchover")
 			return true
 		}
 	}

@@ -27,6 +27,33 @@ func Preview(view View, o *v1alpha1.Switchover) field.ErrorList {
 	return fieldErrors(problems)
 }
 
+// InTheWay returns the aborts without which a switchover has no plan, or none if it has no plan with them either. It considers only planned
+// switchovers before their freeze for which yields is true.
+func InTheWay(view View, o *v1alpha1.Switchover, yields func(name string) bool) (needed []switchover.Abort) {
+	var all []switchover.Abort
+	for other := range view.Lookup().Switchovers() {
+		if other.Status.Phase == v1alpha1.PhaseApproved && other.Spec.Mode != v1alpha1.SwitchoverDisaster && yields(other.Name) {
+			all = append(all, switchover.Abort{Name: other.Name, UID: string(other.UID)})
+		}
+	}
+	possibleBeside := func(kept string) bool {
+		state := view.ownership
+		for _, abort := range all {
+			if abort.Name != kept {
+				state, _ = state.Apply(abort) // it is always allowed before the freeze
+			}
+		}
+		_, problems := switchover.MakePlan(World(view), state, request(o))
+		return len(problems) == 0
+	}
+	for _, abort := range all {
+		if !possibleBeside(abort.Name) && possibleBeside("") {
+			needed = append(needed, abort)
+		}
+	}
+	return needed
+}
+
 // lazyWorld is a World that is made at the first use. Each tree of objects refers to the one that matches it.
 type lazyWorld struct {
 	once  sync.Once

@@ -43,7 +43,7 @@ func (s *Server) openAPI(b *backend) (err error) {
 		Events:       s.events.Store,
 		Services:     s.exportedServices,
 		DataPlanes:   s.config.DataPlanes,
-		Precheck:     registry.Precheck{Red: s.redChecks, RedTargets: s.redTargets, Warnings: s.targetWarnings, Ignored: s.recordIgnoredChecks},
+		Precheck:     registry.Precheck{Red: s.redChecks, RedTargets: s.redTargets, Unready: s.unready, Warnings: s.targetWarnings, Ignored: s.recordIgnoredChecks},
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
 		Pages: (&operators{s.Core}).pages(), Streams: []string{backupPath},
 		Audit: s.audit, Version: process.Version(), Logger: s.log,

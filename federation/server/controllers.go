@@ -21,7 +21,7 @@ func (s *Core) openControllers() {
 		Env: contract.Env{
 			View: func() contract.View { return s.machine.View() }, Feeds: s.feeds, Loads: s.loads,
 			Heard: s.hearsNow, Silent: s.silent, Connected: s.controller.Connected, Problems: s.loads.Problems,
-			Obstacle: func(plan []v1alpha1.PlannedMove) string { return s.targets.Look().Obstacle(plan) },
+			Obstacle: s.obstacle,
 		},
 	}, controllers.All())
 }

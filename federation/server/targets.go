@@ -30,7 +30,7 @@ func (s *Core) redTargets(o *v1alpha1.Switchover) (red []string) {
 	if o.Spec.Mode == v1alpha1.SwitchoverDisaster {
 		return nil
 	}
-	cells := s.targets.Look()
+	cells := s.targets.Look().With(s.targets.Workloads(o.Status.Plan))
 	for _, t := range cells.Lacking(o.Status.Plan) {
 		red = append(red, t.Lack()+": "+cells.Remedy(t))
 	}
@@ -47,13 +47,48 @@ func (s *Core) unserved(name string) (all []string) {
 	return all
 }
 
+// unready returns what the Applications in the target cells of a switchover still lack, or an empty string.
+func (s *Core) unready(name string) string {
+	if o, ok := v1alpha1.Get[*v1alpha1.Switchover](s.machine.View().Lookup(), name); ok {
+		return s.unreadyFor(o.Status.Plan)
+	}
+	return ""
+}
+
+func (s *Core) unreadyFor(plan []v1alpha1.PlannedMove) string {
+	workloads := s.targets.Workloads(plan)
+	if len(workloads.Rows) == 0 {
+		return ""
+	}
+	return s.targets.Look().With(workloads).Unready(plan, func(unitization, cell string) bool {
+		u, ok := s.machine.View().Lookup().Unitization(unitization)
+		return ok && u.Spec.Guard && s.loads.Live().Guarded.Lacks(cell)
+	})
+}
+
+// obstacle returns why the moves of a shift must wait, or an empty string. The deadline of its switchover leaves no time for scaling.
+func (s *Core) obstacle(plan []v1alpha1.PlannedMove) string {
+	if why := s.unreadyFor(plan); why != "" {
+		return "the running shift scales its target cells, and waits for them: " + why
+	}
+	return s.targets.Look().Obstacle(plan)
+}
+
+// redStores is redChecks for the name of a switchover.
+func (s *Core) redStores(name string) []string {
+	if o, ok := v1alpha1.Get[*v1alpha1.Switchover](s.machine.View().Lookup(), name); ok {
+		return s.redChecks(o)
+	}
+	return nil
+}
+
 // explainTargets returns the state of a plan's target cells. It asks the other servers for outages that this one has missed.
 func (s *Core) explainTargets(ctx context.Context, plan []v1alpha1.PlannedMove) []answers.TargetCell {
 	if len(plan) == 0 {
 		return nil
 	}
 	hearings := s.askHearings(ctx)
-	cells, declared := s.targets.Look(), s.machine.View().Lookup()
+	cells, declared := s.targets.Look().With(s.targets.Workloads(plan)), s.machine.View().Lookup()
 	reports := targets.Reports{Load: s.loads.Service, Pauses: cells.Pauses(), Relayless: s.relayless(declared), Guarded: s.loads.Live().Guarded}
 	var up time.Duration
 	for _, h := range hearings {
@@ -119,6 +154,15 @@ func (s *operators) explainOutcome(ctx context.Context, e *Explanation, view int
 	}
 	object := stored.Declared().(*v1alpha1.Switchover)
 	e.Targets = s.explainTargets(ctx, object.Status.Plan)
+	if !object.Status.Phase.Ended() {
+		e.Workloads = s.targets.Workloads(object.Status.Plan).Rows
+	}
+	if o.Phase == switchover.PhaseApproved && o.Mode != switchover.Disaster {
+		if why := s.unready(o.Name); why != "" {
+			e.Waiting = fmt.Sprintf("It waits for its target cells: %s. Nothing is frozen yet. It aborts itself shortly before its deadline %s; "+
+				"`pentad switchover abort %s` does that now.", why, view.Deadline(object).UTC().Format(time.RFC3339), o.Name)
+		}
+	}
 	if o.Phase != switchover.PhasePlanned {
 		return
 	}

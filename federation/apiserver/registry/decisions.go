@@ -95,6 +95,11 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 	if len(options.DryRun) > 0 {
 		return obj, nil
 	}
+	if s, ok := obj.(*v1alpha1.Switchover); ok && s.Status.Phase == v1alpha1.PhasePlanned && command.GetApprove().GetPlanHash() == s.Status.PlanHash {
+		if err := r.main.refs.makeWay(ctx, s); err != nil {
+			return nil, err
+		}
+	}
 	result, err := r.main.refs.intent.Command(ctx, name, command)
 	if err != nil {
 		return nil, err

@@ -27,6 +27,8 @@ type Precheck struct {
 	Red func(*v1alpha1.Switchover) []string
 	// RedTargets does the same for its target cells. It may be nil.
 	RedTargets func(*v1alpha1.Switchover) []string
+	// Unready returns which replicas a planned switchover waits for, or an empty string. It may be nil.
+	Unready func(switchover string) string
 	// Warnings returns warnings about the target cells of a new switchover. It may be nil.
 	Warnings func(context.Context, *v1alpha1.Switchover) []string
 	// Ignored is called after a user has approved a switchover despite red checks. It must be set if Red is.

@@ -143,6 +143,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		},
 		DefaultQualifiedResource:  schema.GroupResource{Group: v1alpha1.GroupName, Resource: names.Plural},
 		SingularQualifiedResource: schema.GroupResource{Group: v1alpha1.GroupName, Resource: names.Singular},
+		BeginCreate:               refs.beginCreate,
 		CreateStrategy:            s,
 		UpdateStrategy:            s,
 		DeleteStrategy:            s,

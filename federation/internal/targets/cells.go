@@ -27,6 +27,8 @@ type Cells struct {
 	bound    map[string][]string
 	services catalog.Snapshot
 	cells    map[Target]cell
+	// workloads is set by With.
+	workloads Workloads
 }
 
 // Target is one service in one cell.
@@ -149,7 +151,7 @@ func (c Cells) targets(plan []v1alpha1.PlannedMove) (all []Target, needed map[Ta
 // changes nothing for their callers.
 func (c Cells) Lacking(plan []v1alpha1.PlannedMove) []Target {
 	all, needed := c.targets(plan)
-	return slices.DeleteFunc(all, func(t Target) bool { return !needed[t] || !c.lacks(t) })
+	return slices.DeleteFunc(all, func(t Target) bool { return !needed[t] || !c.lacks(t) || c.workloads.growing[t] })
 }
 
 func (c Cells) lacks(t Target) bool { return c.services[t.Service] != nil && c.cells[t].ready == 0 }

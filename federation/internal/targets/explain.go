@@ -41,6 +41,8 @@ func (c Cells) Explain(plan []v1alpha1.PlannedMove, r Reports) (all []answers.Ta
 		switch {
 		case s == nil:
 			row.warn("no cluster exports the service, so its calls fail before and after the move: check the Unitization's spec.services")
+		case state.ready == 0 && c.workloads.growing[t]:
+			row.warn("no instance is ready, and Pentad starts them at the approval: a planned move waits for them, a Disaster doesn't")
 		case state.ready == 0:
 			row.warn("no instance is ready: %s", c.Remedy(t))
 			if needed[t] {
@@ -148,6 +150,8 @@ func (c Cells) checkCapacity(row *targetRow, from parts, reported load.Load) {
 		row.Capacity = new(float64(row.Ready) * float64(policy.Capacity.CallsPerInstance))
 	}
 	switch {
+	case c.workloads.growing[Target{row.Cell, row.Service}]:
+		row.warn("Pentad starts more instances at the approval: a planned move waits for them, a Disaster doesn't")
 	case row.Capacity != nil && calls > *row.Capacity: // also if reports are missing, because they could only add load
 		row.warn("%.0f calls/s would exceed the capacity of %.0f: add instances", calls, *row.Capacity)
 	case row.Ready < row.Instances:

@@ -1,8 +1,8 @@
-// Package targets says whether the cells that a plan moves shards to can serve them: their ready instances, their capacity, and how long
-// callers need to reconnect.
+// Package targets says whether the cells that a plan moves shards to can serve them: their ready instances, their capacity, how long
+// callers need to reconnect, and the releases and replicas of their Applications.
 //
 // Every server follows the services that are bound to units. Nothing here is replicated, or part of a plan's hash. So the state machine can't
-// use it: the API server refuses approvals, and the leader aborts switchovers.
+// use it: the API server refuses approvals, and the leader delays or aborts switchovers.
 package targets
 
 import (
@@ -32,6 +32,8 @@ type Watcher struct {
 	mu       sync.Mutex
 	follower *survey.Follower
 	last     atomic.Pointer[Cells]
+	// sizes has the declared sizes of releases, by digest.
+	sizes map[string][]v1alpha1.Scale
 }
 
 // Run looks regularly until ctx ends, so that it notices outages between two requests.

@@ -1,0 +1,168 @@
+package targets
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
+	"pentad.dev/pentad/federation/application/placement"
+)
+
+// maxSizes limits Watcher.sizes.
+const maxSizes = 10000
+
+// Workloads is the state of the Applications in the cells that gain from a plan.
+type Workloads struct {
+	// Rows has those that aren't ready first.
+	Rows []answers.TargetWorkload
+	// growing has a key for each target that an Application serves. It is true if the move will start replicas there.
+	growing map[Target]bool
+}
+
+// Workloads returns the present state of the Applications that a plan depends on.
+func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
+	all, declared, heard := Workloads{growing: map[Target]bool{}}, w.Declared(), w.Heard()
+	for app := range v1alpha1.List[*v1alpha1.Application](declared) {
+		in := placement.Input{Lookup: declared, Application: app, Clusters: map[string]placement.Seen{}}
+		if app.Status.LastGood.Number == 0 || len(placement.Needs(in, plan)) == 0 {
+			continue
+		}
+		var services []string
+		reports := map[string]application.Report{}
+		for _, a := range app.Status.Clusters {
+			if report, ok := application.ReportOf(w.Feeds, a.Cluster, app.Name); ok && report.UID == string(app.UID) && report.Run != nil {
+				reports[a.Cluster], services = report, append(services, report.Services...)
+				in.Clusters[a.Cluster] = placement.Seen{Workloads: report.Run.Workloads}
+			}
+		}
+		var err error
+		if in.Totals, err = w.totals(declared, app); err != nil {
+			all.Rows = append(all.Rows, answers.TargetWorkload{Application: app.Name, Waits: err.Error()})
+		}
+		for _, need := range placement.Needs(in, plan) {
+			rows := workloadRows(in, need, reports[need.Cluster], heard(need.Cluster))
+			grows := app.Spec.Division != nil && slices.ContainsFunc(rows, func(r answers.TargetWorkload) bool { return r.Ready != nil && *r.Ready < r.Needed })
+			all.Rows = append(all.Rows, rows...)
+			for _, cell := range need.Cells {
+				for _, service := range services {
+					all.growing[Target{cell, service}] = all.growing[Target{cell, service}] || grows
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(all.Rows, func(a, b answers.TargetWorkload) int { return min(len(b.Waits), 1) - min(len(a.Waits), 1) })
+	return all
+}
+
+// totals returns the declared sizes of an application's last good release.
+func (w *Watcher) totals(declared v1alpha1.Lookup, app *v1alpha1.Application) ([]v1alpha1.Scale, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	good := app.Status.LastGood
+	if totals, ok := w.sizes[good.Digest]; ok {
+		return totals, nil
+	}
+	release, ok := v1alpha1.Get[*v1alpha1.Release](declared, v1alpha1.ReleaseName(app.Name, good.Number))
+	if !ok {
+		return nil, fmt.Errorf("release %d is missing", good.Number)
+	}
+	content, err := manifest.Decode(release.Spec.Content, good.Digest)
+	if err != nil {
+		return nil, fmt.Errorf("read release %d: %w", good.Number, err)
+	}
+	objects, err := content.Render(v1alpha1.Variant{})
+	if err != nil {
+		return nil, fmt.Errorf("render release %d: %w", good.Number, err)
+	}
+	if w.sizes == nil || len(w.sizes) >= maxSizes {
+		w.sizes = map[string][]v1alpha1.Scale{}
+	}
+	w.sizes[good.Digest] = content.Scales(objects)
+	return w.sizes[good.Digest], nil
+}
+
+// workloadRows compares what a cluster needs with its report, which may be empty.
+func workloadRows(in placement.Input, need placement.Need, report application.Report, heard bool) (rows []answers.TargetWorkload) {
+	app, unknown := in.Application, report.Unknown
+	if !heard {
+		unknown = "the cluster is silent"
+	} else if report.Run == nil {
+		unknown = "its agent has not reported that it runs the application"
+	}
+	for i, total := range in.Totals {
+		row := answers.TargetWorkload{Cells: need.Cells, Cluster: need.Cluster, Application: app.Name, Workload: total.Workload,
+			LastGood: app.Status.LastGood.Number, Needed: total.Replicas, Waits: unknown}
+		var pods application.Workload
+		for _, reported := range in.Clusters[need.Cluster].Workloads {
+			if reported.Name == total.Workload {
+				pods, row.Needed = reported, reported.Wanted // without a division, overrides and autoscalers decide
+			}
+		}
+		if need.Scales != nil {
+			row.Needed = need.Scales[i].Replicas
+		}
+		if unknown == "" {
+			row.Release, row.Ready = report.Run.Number, &pods.Ready
+			row.Waits = cmp.Or(shortage(pods, row.Needed), behind(app, need.Cluster, report))
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func shortage(pods application.Workload, needed int32) string {
+	switch {
+	case pods.Ready >= needed:
+		return ""
+	case pods.Unschedulable > 0:
+		return fmt.Sprintf("%d of %d replicas are ready, and %d find no node", pods.Ready, needed, pods.Unschedulable)
+	}
+	return fmt.Sprintf("%d of %d replicas are ready", pods.Ready, needed)
+}
+
+// behind returns why a report doesn't prove that a cluster runs only the last good release, or an empty string.
+func behind(app *v1alpha1.Application, cluster string, report application.Report) string {
+	i := slices.IndexFunc(app.Status.Clusters, func(a v1alpha1.Assignment) bool { return a.Cluster == cluster })
+	switch assigned := app.Status.Clusters[i]; {
+	case report.Run.Digest != app.Status.LastGood.Digest:
+		return fmt.Sprintf("it runs release %d, and must return to release %d", report.Run.Number, app.Status.LastGood.Number)
+	case assigned.Weight > 0 || assigned.Partition > 0:
+		return "pods of another release still get calls"
+	case report.Order != application.OrderOf(app, assigned).Hash():
+		return "its agent has not answered the latest order"
+	case report.Run.Health != application.Ready:
+		return "the release is " + string(report.Run.Health) + " there"
+	}
+	return ""
+}
+
+// With returns cells that count on the replicas that a planned move starts: an empty target among them is no longer Lacking.
+func (c Cells) With(w Workloads) Cells {
+	c.workloads = w
+	return c
+}
+
+// Unready returns what a planned move waits for before its freeze, or an empty string. Call With first. Ready pods aren't enough: they must
+// have reached the catalog, and unguarded must be false for their cell.
+func (c Cells) Unready(plan []v1alpha1.PlannedMove, unguarded func(unitization, cell string) bool) string {
+	if rows := c.workloads.Rows; len(rows) > 0 && rows[0].Waits != "" {
+		r := rows[0]
+		return fmt.Sprintf("%s in cluster %s: %s (see `pentad app show %s`)", r.Workload, r.Cluster, r.Waits, r.Application)
+	}
+	all, _ := c.targets(plan)
+	for _, t := range all {
+		_, served := c.workloads.growing[t]
+		switch s := c.services[t.Service]; {
+		case !served || s == nil || s.Units == nil:
+		case c.lacks(t):
+			return t.Lack() + ", although its pods are ready: check their unit, and that the cluster exports the service"
+		case unguarded(s.Units.Unitization, t.Cell):
+			return "no guard of cell " + t.Cell + " asks for permits: check its sidecars, and their way to the relays"
+		}
+	}
+	return ""
+}
