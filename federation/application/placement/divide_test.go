@@ -229,3 +229,27 @@ func TestDivisionsConvergeAndAddBeforeTheyRemove(t *testing.T) {
 		}
 	}
 }
+
+func TestARolloutWithAnotherTotalEndsBalanced(t *testing.T) {
+	for from := int32(3); from <= 60; from += 9 {
+		for to := int32(3); to <= 90; to += 6 {
+			m := newWorld(t, "abc").run(from, v1alpha1.Division{})
+			m.settles(fmt.Sprint(from/3, from/3, from/3))
+			for round := range 30 {
+				m.total.Replicas = from
+				old := Divide(m.input())
+				m.total.Replicas = to
+				m.divide()
+				for i, name := range m.names {
+					want := to / 3
+					if i > round/10 { // the rollout has not reached it
+						m.plan.Scales[name][0], want = old.Scales[name][0], from/3
+					}
+					if m.follow(name); m.pods[name].Wanted != want {
+						t.Fatalf("from %d to %d, round %d: got %v, want %d in %s", from, to, round, m.plan.Scales, want, name)
+					}
+				}
+			}
+		}
+	}
+}
