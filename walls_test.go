@@ -37,6 +37,7 @@ var walls = []wall{
 	{"federation/internal", []string{"federation/application", "federation/intent", "federation/feed", "federation/load", "federation/model", "federation/catalog", "federation/survey", "federation/tiers", "federation/registries", "federation/stores", "crds", "unitization"}},
 	{"federation/intent", []string{"federation/internal/contract", "federation/internal/controllers", "federation/feed", "federation/level", "federation/model", "crds", "unitization/route", "unitization/permit", "unitization/shift", "unitization/switchover"}},
 	{"federation/application", []string{"federation/feed", "federation/model", "crds", "unitization/switchover"}},
+	{"federation/application/link", []string{"federation/feed", "federation/identity", "process/backoff", "process/peering"}},
 	{"federation/events", []string{"crds"}},
 	{"federation/apiserver", []string{"federation/application", "federation/events", "federation/intent", "federation/feed", "federation/model", "crds", "process/beat"}},
 	{"federation/tiers", []string{"federation/catalog", "federation/model", "crds", "process/planted"}},

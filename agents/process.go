@@ -295,6 +295,7 @@ func (p *Process) Run(ctx context.Context) error {
 	group.Go(func() error { return p.registries.Run(ctx) })
 	group.Go(func() error { p.intent.Read(ctx, p.shifts.Apply); return nil })
 	group.Go(func() error { return p.reporter.Run(ctx) })
+	group.Go(func() error { return p.runApplications(ctx) })
 	group.Go(func() error { return p.cut.Run(ctx, p.log) })
 	if p.exports != nil {
 		group.Go(func() error { return p.exports.Run(ctx) })

@@ -92,7 +92,8 @@ func inForce(config *rest.Config, now time.Time) error {
 	return err
 }
 
-// contexts returns the current context, and one context for each other server of the same federation.
+// contexts returns the current context, and one context for each other server of the same federation. It leaves out the contexts of
+// member clusters.
 func contexts(file *api.Config) []string {
 	names := []string{file.CurrentContext}
 	current := file.Contexts[file.CurrentContext]
@@ -104,11 +105,14 @@ func contexts(file *api.Config) []string {
 	for _, name := range slices.Sorted(maps.Keys(file.Contexts)) {
 		other := file.Contexts[name]
 		cluster := file.Clusters[other.Cluster]
-		if cluster == nil || other.AuthInfo != current.AuthInfo || seen[cluster.Server] || !sameAuthority(cluster, home) {
+		if cluster == nil || isProxy(cluster) || other.AuthInfo != current.AuthInfo || seen[cluster.Server] || !sameAuthority(cluster, home) {
 			continue
 		}
 		seen[cluster.Server] = true
 		names = append(names, name)
+	}
+	if isProxy(home) && len(names) > 1 {
+		return names[1:]
 	}
 	return names
 }

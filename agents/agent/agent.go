@@ -17,6 +17,7 @@ import (
 
 	"pentad.dev/pentad/agents/intent"
 	"pentad.dev/pentad/agents/source"
+	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/discovery/rivals"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/level"
@@ -215,7 +216,8 @@ func (a *Agent) assemble() (err error) {
 	}
 	a.publisher, err = feed.NewPublisher(feed.PublisherConfig{
 		Set: a.set, One: a.cfg.Servers, Each: a.cfg.Relays, OnAhead: a.ahead, OnRejected: a.rejected, OnNotice: a.notice,
-		Heartbeat: a.cfg.Heartbeat, Dialer: a.cfg.Dialer, Log: a.cfg.Log, Metrics: a.cfg.Metrics,
+		WithheldFromEach: feed.Withheld{Kind: application.KindReport},
+		Heartbeat:        a.cfg.Heartbeat, Dialer: a.cfg.Dialer, Log: a.cfg.Log, Metrics: a.cfg.Metrics,
 	})
 	return err
 }

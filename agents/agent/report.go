@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pentad.dev/pentad/agents/source"
+	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
@@ -146,6 +147,11 @@ func (a *Agent) ReportFindings(store string, findings *modelpb.StoreFindings) er
 // doesn't have the record.
 func (a *Agent) ReportShift(shift string, report *modelpb.ShiftReport) error {
 	return a.writeReport(model.KindShiftReport, shift, report)
+}
+
+// ReportApplication writes an encoded application.Report to the feed of reports, as ReportStore does for a store. Relays don't get it.
+func (a *Agent) ReportApplication(key string, report []byte) error {
+	return a.reports.commit(feed.Change{Kind: application.KindReport, Key: key, Value: report})
 }
 
 // writeReport checks a report, and writes it to the feed of reports. A nil pointer deletes the record.

@@ -1,5 +1,6 @@
 // Package intent follows the records of the intent that an agent needs: the estate's level, the declared centers, clusters and
-// unitizations, revoked identities, the stores with their orders, running shifts, and Registries. All parts of the agent share one Follower.
+// unitizations, revoked identities, the stores with their orders, running shifts, Registries, and its cluster's Assignments.
+// All parts of the agent share one Follower.
 package intent
 
 import (
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 )
@@ -68,7 +70,7 @@ func New(cfg Config) (*Follower, error) {
 	}
 	wanted := feed.NewFilter([]string{
 		v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity,
-		model.KindShift, v1alpha1.KindRegistry,
+		model.KindShift, v1alpha1.KindRegistry, application.KindAssignment,
 	}, nil)
 	follower, err := feed.NewFollower(feed.FollowerConfig{
 		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience,

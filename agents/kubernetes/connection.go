@@ -71,6 +71,8 @@ type Connection struct {
 
 	informers []cache.SharedIndexInformer
 	access    *access
+	// rest is nil in a Connection from NewConnection.
+	rest *rest.Config
 }
 
 // ByService is the index of EndpointSlices by the NAMESPACE/NAME of their Service.
@@ -102,6 +104,7 @@ func Connect(cfg Config, log *slog.Logger) (*Connection, error) {
 		return nil, fmt.Errorf("kubernetes: %w", err)
 	}
 	c := NewConnection(own, exports, partial, log)
+	c.rest = config
 	if c.Dynamic, err = dynamic.NewForConfig(config); err != nil {
 		return nil, fmt.Errorf("kubernetes: %w", err)
 	}

@@ -44,7 +44,7 @@ the servers. docs/guides/run/clusters.md is the guide.`,
 		Args: cli.ExactArgs(),
 	}
 	cmd.AddCommand(object.Commands(v1alpha1.KindCluster, (*client.Client).Clusters)...)
-	cmd.AddCommand(newClusterJoinCommand(), newClusterUpgradeCommand(), newClusterLeaveCommand())
+	cmd.AddCommand(newClusterJoinCommand(), newClusterUpgradeCommand(), newClusterLeaveCommand(), newClusterContextsCommand())
 	return cmd
 }
 

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/crds/v1alpha1"
 )
 
 func newContextCommand() *cobra.Command {
@@ -30,5 +35,43 @@ one server, and hangs or fails if that one is down. To switch it to a working on
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), name)
 			return err
 		},
+	}
+}
+
+func newClusterContextsCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "contexts",
+		Short: "Add a context for each Kubernetes cluster to the kubeconfig, for kubectl",
+		Long: `Add contexts with which kubectl reaches each Kubernetes cluster through a working server, without credentials of the cluster. Other
+contexts stay as they are. Repeat the command after a cluster has joined, or when that server is down. See docs/guides/applications/kubectl.md.`,
+		Args: cli.ExactArgs(),
+		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			via, err := c.ChooseServer(cmd.Context())
+			if err != nil && !errors.Is(err, client.ErrNoLeader) {
+				return err
+			}
+			list, err := c.Clusters().List(cmd.Context(), metav1.ListOptions{ResourceVersion: "0"}) // needs no leader
+			if err != nil {
+				return err
+			}
+			var clusters []string
+			for _, cluster := range list.Items {
+				if cluster.Spec.Type == v1alpha1.ClusterKubernetes {
+					clusters = append(clusters, cluster.Name)
+				}
+			}
+			if len(clusters) == 0 {
+				return errors.New("the estate has no Kubernetes cluster: `pentad cluster join` adds one")
+			}
+			names, err := client.AddClusterContexts(cli.KubeconfigOf(cmd).Files(), via, clusters)
+			if err != nil {
+				return err
+			}
+			var rows [][]string
+			for i, name := range names {
+				rows = append(rows, []string{clusters[i], name, via})
+			}
+			return plain.Table(cmd.OutOrStdout(), []string{"CLUSTER", "CONTEXT", "SERVER"}, rows)
+		}),
 	}
 }

@@ -56,6 +56,8 @@ type Config struct {
 	// Streams holds the paths of Pages whose responses have no time limit, because their handlers limit them. All other
 	// requests except watches end within a minute.
 	Streams []string
+	// Proxy serves clusters/NAME/proxy, without a time limit. The request has the path at the member's API server. It may be nil.
+	Proxy func(cluster string, w http.ResponseWriter, r *http.Request)
 	// Audit receives a line of JSON for every audited request. If it is nil, nothing is audited.
 	Audit io.Writer
 	// Version is the version of Pentad, such as 0.1.0.

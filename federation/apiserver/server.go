@@ -132,7 +132,8 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 
 	watches := c.LongRunningFunc
 	c.LongRunningFunc = func(r *http.Request, about *request.RequestInfo) bool {
-		return watches(r, about) || r.Method == http.MethodGet && slices.Contains(cfg.Streams, r.URL.Path)
+		_, toMember := proxied(about)
+		return toMember || watches(r, about) || r.Method == http.MethodGet && slices.Contains(cfg.Streams, r.URL.Path)
 	}
 	c.FlowControl = nil // use plain limits for the number of running requests
 	c.StorageObjectCountTracker = nil
@@ -142,6 +143,7 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	c.JSONPatchMaxCopyBytes = maxBody
 	c.ShutdownWatchTerminationGracePeriod = watchDrain
 	c.BuildHandlerChainFunc = func(api http.Handler, c *genericserver.Config) http.Handler {
+		api = proxyToClusters(cfg.Proxy, api)
 		inner := admitRequests(cfg.Admit, codecs, answerVersion(cfg.Version, refuseInvalidTimes(codecs, refuseOwned(codecs, api))))
 		return endWithCertificate(genericserver.DefaultBuildHandlerChain(inner, c))
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"pentad.dev/pentad/federation/application/link/linkpb"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/identitypb"
@@ -65,10 +66,11 @@ func (clusterCredentials) RequireTransportSecurity() bool { return false }
 var signingCalls = map[string][]identity.Role{
 	identitypb.Renewal_Renew_FullMethodName: {identity.RoleAgent, identity.RoleRelay},
 	identitypb.Pods_Sign_FullMethodName:     {identity.RoleAgent},
+	linkpb.Link_Content_FullMethodName:      {identity.RoleAgent},
 	keeperpb.Tasks_Sign_FullMethodName:      {identity.RoleAgent},
 }
 
-// interceptUnary authorizes unary calls. They come from other servers, except those for certificates and signed tasks.
+// interceptUnary authorizes unary calls. They come from other servers, except those for certificates, signed tasks and releases.
 func (s *admission) interceptUnary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler,
 ) (any, error) {

@@ -14,6 +14,9 @@ import (
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 
+	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/link"
+	"pentad.dev/pentad/federation/application/link/linkpb"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/controller"
 	"pentad.dev/pentad/federation/discovery/rivals"
@@ -70,6 +73,7 @@ type Core struct {
 	rivals     *rivals.Referee
 	ports      *portConflicts
 	loads      *loads
+	link       *link.Service
 	grpc       *grpc.Server
 
 	uptime     *uptime
@@ -160,7 +164,7 @@ func (s *Core) openFeeds(metrics process.Metrics) (err error) {
 	s.feeds.Add(s.machine.Feed())
 	s.ports = newPortConflicts(s.feeds, metrics)
 	s.service, err = feed.NewService(feed.ServiceConfig{
-		Set: s.feeds, Authorize: s.mayPublish, AuthorizeRead: s.mayRead, Validator: validate, Log: s.log, Metrics: metrics,
+		Set: s.feeds, Authorize: s.mayPublish, AuthorizeRead: s.mayRead, Withhold: withhold, Validator: validate, Log: s.log, Metrics: metrics,
 	})
 	if err != nil {
 		return err
@@ -178,6 +182,10 @@ func validate(_ feed.ID, r *feed.Record) error {
 	if r.Value == nil {
 		return nil
 	}
+	if r.Kind == application.KindReport {
+		_, err := application.DecodeReport(r.Key, r.Value)
+		return err
+	}
 	return model.Check(r.Kind, r.Key, r.Value)
 }
 
@@ -189,6 +197,8 @@ func (s *Core) serveGRPC() {
 	s.grpc = grpc.NewServer(options...)
 	feedpb.RegisterFeedsServer(s.grpc, s.service)
 	s.loads.register(s.grpc)
+	s.link = s.newLink()
+	linkpb.RegisterLinkServer(s.grpc, s.link)
 	intentpb.RegisterIntentServer(s.grpc, forwarded{server: s})
 	eventspb.RegisterEventsServer(s.grpc, s.events)
 	intentpb.RegisterMembershipServer(s.grpc, membershipService{membership: s.membership})
@@ -215,7 +225,7 @@ func (s *Core) mayPublish(ctx context.Context, id feed.ID) error {
 	return s.rivals.Refusal(ctx, id)
 }
 
-// mayRead allows every server, agent and relay to read every feed. The listener accepts no other callers.
+// mayRead allows every server, agent and relay to read every feed, except what withhold names. The listener accepts no other callers.
 func (s *Core) mayRead(ctx context.Context, _ feed.ID) error {
 	_, err := identity.Caller(ctx)
 	return err

@@ -46,6 +46,7 @@ func (c Config) objects() ([]runtime.Object, error) {
 		&corev1.Secret{ObjectMeta: c.named(Agent, Agent), Type: corev1.SecretTypeOpaque}, &coordinationv1.Lease{ObjectMeta: c.named(Agent, Agent)},
 	}, c.accounts())
 	objects = append(objects, c.rights()...)
+	objects = append(objects, c.proxyRights()...)
 	objects = append(objects, c.externalMetricsRights()...)
 	objects = append(objects,
 		&corev1.ConfigMap{ObjectMeta: c.named(Agent, Agent), Data: map[string]string{"agent.yaml": agentFile}},

@@ -20,7 +20,6 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
@@ -174,19 +173,9 @@ func TestEachRelayReadsItsConfiguration(t *testing.T) {
 	}
 }
 
-func TestTheAgentReadsItsConfiguration(t *testing.T) {
-	if kubernetes.AuthoritiesName != Authorities {
-		t.Errorf("the agent writes ConfigMaps called %s, and may write %s", kubernetes.AuthoritiesName, Authorities)
-	}
-	var c agents.Config
-	file := find[*corev1.ConfigMap](t, decode(t, render(t, example())), Agent).Data["agent.yaml"]
-	if err := process.ParseConfig("agent.yaml", []byte(file), &c); err != nil {
-		t.Fatal(err)
-	}
-	if c.Cluster != "hz-a-k8s" || c.Kubernetes.Namespace != Namespace || c.Kubernetes.Name != Agent || len(c.Relays) != relays ||
-		c.Relays[1].GRPC != "pentad-relay-1.pentad-relay.pentad-system:7601" {
-		t.Errorf("it reads %+v", c)
-	}
+// AgentFileOfExample is for agent_test.go, which is outside of this package because package agents imports it.
+func AgentFileOfExample(t *testing.T) string {
+	return find[*corev1.ConfigMap](t, decode(t, render(t, example())), Agent).Data["agent.yaml"]
 }
 
 // kubectl would replace, and later delete, the APIService of another server.

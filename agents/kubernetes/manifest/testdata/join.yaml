@@ -270,6 +270,191 @@ subjects:
   name: pentad-agent
   namespace: pentad-system
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-proxy
+rules:
+- apiGroups:
+  - ""
+  resourceNames:
+  - pentad:admin
+  - pentad:viewer
+  - pentad:team
+  resources:
+  - users
+  verbs:
+  - impersonate
+- apiGroups:
+  - authentication.k8s.io
+  resources:
+  - userextras/pentad.dev/user
+  verbs:
+  - impersonate
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-proxy
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: pentad-proxy
+subjects:
+- kind: ServiceAccount
+  name: pentad-agent
+  namespace: pentad-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-view
+rules:
+- apiGroups:
+  - ""
+  resources:
+  - endpoints
+  - events
+  - limitranges
+  - namespaces
+  - nodes
+  - persistentvolumeclaims
+  - pods
+  - pods/log
+  - replicationcontrollers
+  - resourcequotas
+  - serviceaccounts
+  - services
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - apps
+  resources:
+  - controllerrevisions
+  - daemonsets
+  - deployments
+  - replicasets
+  - statefulsets
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - autoscaling
+  resources:
+  - horizontalpodautoscalers
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - batch
+  resources:
+  - cronjobs
+  - jobs
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - discovery.k8s.io
+  resources:
+  - endpointslices
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - events.k8s.io
+  resources:
+  - events
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - metrics.k8s.io
+  resources:
+  - nodes
+  - pods
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - ingresses
+  - networkpolicies
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - grpcroutes
+  - httproutes
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - multicluster.x-k8s.io
+  resources:
+  - serviceexports
+  - serviceimports
+  verbs:
+  - get
+  - list
+  - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/instance: hz-a-k8s
+    app.kubernetes.io/managed-by: pentad
+    app.kubernetes.io/name: pentad-agent
+    app.kubernetes.io/part-of: pentad
+  name: pentad-view
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: pentad-view
+subjects:
+- apiGroup: rbac.authorization.k8s.io
+  kind: User
+  name: pentad:admin
+- apiGroup: rbac.authorization.k8s.io
+  kind: User
+  name: pentad:viewer
+---
 apiVersion: v1
 data:
   agent.yaml: |

@@ -29,7 +29,7 @@ func KubeconfigOf(cmd *cobra.Command) Kubeconfig {
 
 // Open returns a client for all servers in the kubeconfig. Its errors are usage errors.
 func (k Kubeconfig) Open() (*client.Client, error) {
-	paths := k.files()
+	paths := k.Files()
 	var missing error
 	for _, path := range paths {
 		_, err := os.Stat(path)
@@ -49,8 +49,8 @@ func (k Kubeconfig) Open() (*client.Client, error) {
 	return c, nil
 }
 
-// files are those that the flag, the environment or the estate on this machine name. As for kubectl, $KUBECONFIG may be a list.
-func (k Kubeconfig) files() []string {
+// Files returns the files that the flag, the environment or the estate on this machine name. As for kubectl, $KUBECONFIG may be a list.
+func (k Kubeconfig) Files() []string {
 	if k.File != "" {
 		return []string{k.File}
 	}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"google.golang.org/grpc"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/link"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/identity"
+)
+
+// withhold keeps the records about applications from agents and relays. An agent that asks for Assignments by name gets its own.
+func withhold(ctx context.Context, id feed.ID, wanted feed.Filter) feed.Withheld {
+	caller, _ := identity.Caller(ctx) // without one, there is no role
+	switch {
+	case caller.Role == identity.RoleServer:
+		return feed.Withheld{}
+	case id != feed.IntentID:
+		return feed.Withheld{Kind: application.KindReport}
+	case caller.Role == identity.RoleAgent && slices.Contains(wanted.Kinds, application.KindAssignment):
+		return feed.Withheld{Kind: application.KindAssignment, ExceptPrefix: caller.Name + "/"}
+	}
+	return feed.Withheld{Kind: application.KindAssignment}
+}
+
+func (s *Core) newLink() *link.Service {
+	return &link.Service{
+		Assigned: s.assigned, Says: grpc.PerRPCCredentials(clusterCredentials{s.node}),
+		Peers: func() (conns []*grpc.ClientConn) {
+			for _, p := range s.peers.all() {
+				conns = append(conns, p.conn)
+			}
+			return conns
+		},
+	}
+}
+
+// assigned returns the content of a release that a cluster's Assignment names. It needs no leader.
+func (s *Core) assigned(cluster, name, digest string) ([]byte, bool) {
+	record, ok := s.machine.Feed().Get(application.KindAssignment, cluster+"/"+name)
+	if !ok {
+		return nil, false
+	}
+	order, err := application.DecodeOrder(record.Key, record.Value)
+	if err != nil {
+		return nil, false
+	}
+	for _, v := range []*v1alpha1.Variant{order.Run, order.Canary, order.Next} {
+		if v == nil || v.Digest != digest {
+			continue
+		}
+		release, ok := v1alpha1.Get[*v1alpha1.Release](s.machine.View().Lookup(), v1alpha1.ReleaseName(order.Application, v.Number))
+		if ok && release.Spec.Digest == digest {
+			return release.Spec.Content, true
+		}
+	}
+	return nil, false
+}
+
+// proxy sends a request to the API server of a declared cluster.
+func (s *Core) proxy(name string, w http.ResponseWriter, r *http.Request) {
+	cluster, ok := v1alpha1.Get[*v1alpha1.Cluster](s.machine.View().Lookup(), name)
+	if !ok || cluster.Spec.Type != v1alpha1.ClusterKubernetes {
+		message := fmt.Sprintf("server %s knows no Kubernetes cluster %.63q: `pentad status` lists the clusters", s.config.Name, name)
+		w.Header().Set("Warning", fmt.Sprintf("299 - %q", message)) // kubectl drops the body of a failed discovery request
+		refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound, message)
+		return
+	}
+	s.link.Proxy(name, w, r)
+}
