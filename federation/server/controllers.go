@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers"
@@ -73,4 +75,15 @@ func (s *Core) phases() map[[2]string]int {
 		})
 	}
 	return counts
+}
+
+// stalled returns the reason of each Application that is Stalled.
+func (s *Core) stalled() map[string]string {
+	reasons := map[string]string{}
+	for app := range v1alpha1.List[*v1alpha1.Application](s.machine.View().Lookup()) {
+		if c := meta.FindStatusCondition(app.Status.Conditions, rollout.Stalled); c != nil && c.Status == metav1.ConditionTrue {
+			reasons[app.Name] = c.Reason
+		}
+	}
+	return reasons
 }

@@ -23,6 +23,8 @@ type statusMetrics struct {
 	status func() Status
 	// phases counts the objects by kind and phase.
 	phases func() map[[2]string]int
+	// stalled returns the reason of each Application that is Stalled.
+	stalled func() map[string]string
 	// leaderless returns how long the server has known no leader. backedUp is when it last sent a complete backup.
 	leaderless func() time.Duration
 	backedUp   *atomic.Int64
@@ -54,6 +56,7 @@ var (
 	gaugeDrained    = number("server_centers_drained", "Centers that are drained.")
 	gaugeShifts     = number("server_shifts", "1 for the phase of each traffic shift that is approved and has not ended.", "shift", "phase")
 	gaugeObjects    = number("server_objects", "Objects of the kinds that act, by phase. The phase of a Registry is the reason of its condition Ready.", "kind", "phase")
+	gaugeStalled    = number("server_applications_stalled", "1 for each Application that needs a person, with the reason of its condition Stalled.", "application", "reason")
 	gaugeHeldBack   = number("server_withdrawals_held", "1 while withdrawals of expired clusters are held back.")
 	gaugeDiffer     = number("server_replicas_differ", "1 while servers hold different data at one revision; only at the leader.")
 	gaugeReconciles = number("server_reconciling", "What a restored estate still waits for, in items; 0 when it is done.")
@@ -74,7 +77,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		gaugeHasLeader, gaugeLeaderless, gaugeEnrolled, gaugeDiskFull, gaugeVotersAll, gaugeVotersHere, gaugeBehind, gaugeFeedsAll,
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
-		gaugeShifts, gaugeObjects, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
+		gaugeShifts, gaugeObjects, gaugeStalled, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
 		gaugeOutages, gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost,
 	} {
 		out <- d
@@ -148,6 +151,9 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, shift := range s.Shifts {
 		gauge(gaugeShifts, 1, shift.Name, string(shift.Phase))
+	}
+	for name, reason := range n.stalled() {
+		gauge(gaugeStalled, 1, name, reason)
 	}
 	for labels, count := range n.phases() {
 		gauge(gaugeObjects, float64(count), labels[:]...)

@@ -20,6 +20,7 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 	at := time.Unix(2_000_000_000, 0)
 	n := &statusMetrics{
 		phases:     func() map[[2]string]int { return map[[2]string]int{{"TrafficShift", "Ramping"}: 1} },
+		stalled:    func() map[string]string { return map[string]string{"orders": "Paused"} },
 		leaderless: func() time.Duration { return 0 }, backedUp: &atomic.Int64{},
 		expires: map[string]func() time.Time{"certificates": func() time.Time { return at }},
 	}
@@ -55,7 +56,7 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 		"pentad_server_policies_unreachable NoHealthyEndpoint": 1, "pentad_server_policies_unreachable NotExported": 0,
 		"pentad_server_store_checks red db": 1, "pentad_server_store_checks yellow db": 2, "pentad_server_store_lag_seconds sh-a db": 0.5,
 		"pentad_server_store_without_writes_seconds db": 2, "pentad_server_store_lost_transactions db": 3,
-		"pentad_server_reconciling": 2, "pentad_server_backup_timestamp_seconds": 99,
+		"pentad_server_applications_stalled orders Paused": 1, "pentad_server_reconciling": 2, "pentad_server_backup_timestamp_seconds": 99,
 		"pentad_server_certificate_expiry_timestamp_seconds certificates": 2_000_000_000,
 	})
 	n.status = func() Status { return Status{Waits: "others", Raft: consensus.Status{State: "follower"}} }

@@ -114,7 +114,7 @@ func (s *Server) statusMetrics() *statusMetrics {
 			return authority.Expires()
 		}
 	}
-	return &statusMetrics{status: s.status, phases: s.phases, leaderless: s.leaderless.duration, backedUp: &s.backedUp, expires: expires}
+	return &statusMetrics{status: s.status, phases: s.phases, stalled: s.stalled, leaderless: s.leaderless.duration, backedUp: &s.backedUp, expires: expires}
 }
 
 // load reads a certificate and checks that it was issued to this server and is valid now.

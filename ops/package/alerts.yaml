@@ -265,6 +265,13 @@ groups:
     annotations:
       summary: "Traffic shift {{ $labels.shift }} has been {{ $labels.phase }} for 20 minutes: see pentad shift explain"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-shift-waits
+  - alert: PentadApplicationStalled
+    expr: max by (application) (pentad_server_applications_stalled) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "Application {{ $labels.application }} needs a person: see pentad app show"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-application-is-stalled
   - alert: PentadStorePrecheckRed
     expr: min by (store) (pentad_server_store_checks{light="red"}) > 0
     for: 5m
