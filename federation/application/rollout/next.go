@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 )
 
 // run is one call of Next.
@@ -140,6 +141,12 @@ func (r *run) leave() (waits string) {
 				s.Clusters[i] = v1alpha1.Assignment{Cluster: name, Remove: true}
 			}
 			waiting = append(waiting, name)
+			if m.has.Remove && m.evidence != nil && m.evidence.Run != nil {
+				waits = name + ": " + problemOf(m.evidence.Run)
+				if m.evidence.Run.Health == application.Refused {
+					r.stalled = "Refused"
+				}
+			}
 			waits = cmp.Or(waits, blocked, m.doubt)
 		}
 	}

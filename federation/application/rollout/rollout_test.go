@@ -252,6 +252,15 @@ func TestLeavingClusters(t *testing.T) {
 	e.settle().says(Stalled, "would leave a")
 }
 
+func TestARefusedRemovalIsNamed(t *testing.T) {
+	e := running(t, "ab")
+	e.site("a").Placed = false
+	report := e.until(func() bool { return e.has("a").Remove }).site("a").Report
+	report.Removed, report.Run = false, &application.Outcome{Health: application.Refused, Problems: []application.Problem{{Object: workload, Message: "forbidden"}}}
+	e.lead()
+	e.says(Stalled, workload+": forbidden")
+}
+
 func TestARestoreChangesNoClusterWithoutAPerson(t *testing.T) {
 	e := running(t, "ab", step{In: in("a")})
 	e.world.Incarnation = "2"
