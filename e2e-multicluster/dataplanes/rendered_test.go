@@ -208,7 +208,7 @@ func serveGoldenAt(t *testing.T, file string, backend func(host string) string) 
 	return serveResources(t, render.ClassEnvoy, log)
 }
 
-func serveResources(t testing.TB, class render.Class, log *feed.Log) string {
+func serveResources(t testing.TB, class render.Class, log *feed.Log, more ...func(*grpc.Server)) string {
 	t.Helper()
 	view := render.View{Class: class, Region: "hangzhou", Center: "hz-a"}
 	body := func(r render.Resource, ok bool) ([]byte, bool) { return r.Body, ok }
@@ -232,6 +232,9 @@ func serveResources(t testing.TB, class render.Class, log *feed.Log) string {
 	}
 	transport := grpc.NewServer(serve.ServerOptions()...)
 	server.Register(transport)
+	for _, register := range more {
+		register(transport)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan struct{}, 2)
 	go func() { _ = transport.Serve(listener); stopped <- struct{}{} }()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"sigs.k8s.io/yaml"
@@ -33,6 +34,8 @@ type stand struct {
 	views   map[*render.Renderer]*feed.Log
 	servers map[string]*http.Server
 	ports   map[string]uint32
+	// reports registers the service for load reports, if the test wants them.
+	reports []func(*grpc.Server)
 }
 
 func startStand(t testing.TB) *stand {
@@ -116,14 +119,14 @@ func (s *stand) steer(fields string) {
 
 // relay serves the view of a class, and returns the settings for the bootstrap of its data planes.
 func (s *stand) relay(class render.Class) bootstrap.Config {
-	renderer, err := render.New(render.View{Class: class, Region: "hangzhou", Center: center})
+	renderer, err := render.New(render.View{Class: class, Region: "hangzhou", Center: center, Reports: s.reports != nil})
 	s.must(err)
 	log := feed.NewLog("resources", feed.Filter{}, feed.Options{})
 	_, beginErr := renderer.Begin(s.catalog, 1, log)
 	_, updateErr := renderer.Update(s.catalog, nil, log)
 	s.must(errors.Join(beginErr, updateErr))
 	s.views[renderer] = log
-	return bootstrap.Config{Node: class.String(), Region: "hangzhou", Center: center, Relays: []string{serveResources(s.T, class, log)}, SingleRelay: true}
+	return bootstrap.Config{Node: class.String(), Region: "hangzhou", Center: center, Relays: []string{serveResources(s.T, class, log, s.reports...)}, SingleRelay: true}
 }
 
 // proxy starts an egress proxy or a gateway, and returns its address.
