@@ -86,8 +86,12 @@ func newSubject(app *v1alpha1.Application, clusters []string, reports map[string
 			s.changed = append(s.changed, load.Track{Cluster: a.Cluster, Canary: a.Canary != nil})
 			s.idle = s.idle && a.Canary != nil
 		}
-		if a.Run != nil && a.Run.Digest != app.Status.Release.Digest && (!judged || a.Canary != nil) {
-			s.control = append(s.control, load.Track{Cluster: a.Cluster})
+		switch stable := (load.Track{Cluster: a.Cluster}); {
+		case a.Run == nil || judged && a.Canary == nil:
+		case a.Run.Digest != app.Status.Release.Digest:
+			s.control = append(s.control, stable)
+		case judged: // after the last percentage, both tracks run the new release
+			s.changed = append(s.changed, stable)
 		}
 	}
 	slices.Sort(s.services)

@@ -109,6 +109,12 @@ func TestEachSoakNeedsItsOwnEvidence(t *testing.T) {
 	r.after(1, fine, shift.Unknown)
 }
 
+func TestTheStableTrackIsJudgedOnceItRunsTheNewRelease(t *testing.T) {
+	r := newSoakRig(t, "{maxErrorPercent: 1}")
+	r.app.Status.Clusters[0].Run.Digest = "new"
+	r.after(20, callsByTrack{{Cluster: "a", Canary: true}: callsOf(100, 0), {Cluster: "a"}: callsOf(50, 50)}, shift.Bad)
+}
+
 func TestZeroPercentNeedsNoCallsIfAnotherPercentageFollows(t *testing.T) {
 	r := newSoakRig(t, "{maxErrorPercent: 1}")
 	r.app.Status.Clusters = r.app.Status.Clusters[:1]
