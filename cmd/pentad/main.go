@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/app"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/config"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
@@ -62,8 +63,9 @@ report).`,
 		group("Try", newDevCommand(), newDrillCommand()),
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
 		group("Inspect", newStatusCommand(), newServiceCommand(), newRouteCommand(), newContextCommand()),
+		group("Deploy", pack.NewCommand(), app.NewCommand(), app.NewRemovalCommand()),
 		group("Move traffic", newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand()),
-		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand(), pack.NewCommand()),
+		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
 		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
 			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)...)

@@ -243,7 +243,8 @@ func writeRegistries(out io.Writer, all []answers.Registry) error {
 	for _, r := range all {
 		notes = append(notes, registryErrors(r)...)
 	}
-	return writeNotes(out, notes)
+	plain.Paragraph(out, notes)
+	return nil
 }
 
 // writeRegistry also writes why entries are left out.
@@ -260,7 +261,8 @@ func writeRegistry(out io.Writer, r answers.Registry) error {
 			notes = append(notes, i.Cluster+" has names that collide: "+collision)
 		}
 	}
-	return writeNotes(out, notes)
+	plain.Paragraph(out, notes)
+	return nil
 }
 
 func registryErrors(r answers.Registry) (notes []string) {
@@ -276,16 +278,4 @@ func registryErrors(r answers.Registry) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s: the removal of %d entries waits, with the code %s: run `pentad registry confirm %[1]s`", r.Name, e.Removal, e.RemovalCode))
 	}
 	return notes
-}
-
-// writeNotes writes a paragraph of lines that may have text from a registry.
-func writeNotes(out io.Writer, notes []string) error {
-	if len(notes) == 0 {
-		return nil
-	}
-	for i, note := range notes {
-		notes[i] = strings.Map(plain.Printed, note)
-	}
-	_, err := fmt.Fprintf(out, "\n%s\n", strings.Join(notes, "\n"))
-	return err
 }

@@ -87,7 +87,7 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 	}
 	// Writes to a Buffer don't fail.
 	_ = plain.Table(b, []string{"STORE", "DRIVER", "REPLICATION", "PRIMARY", "STATE", "UP", "LAG", "PRECHECK", "SWITCHOVER"}, rows)
-	_ = writeNotes(b, red)
+	plain.Paragraph(b, red)
 }
 
 func outageWord(o *answers.Outage) string {

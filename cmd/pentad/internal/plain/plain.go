@@ -79,3 +79,13 @@ func Heard(ago time.Duration) string {
 
 // Date formats a time in UTC, to the minute.
 func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+// Paragraph writes lines after an empty one. Without lines it writes nothing.
+func Paragraph(out io.Writer, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintln(out)
+	}
+	for _, line := range lines {
+		Line(out, "%s", line)
+	}
+}
