@@ -26,7 +26,7 @@ func Matches(s v1alpha1.ResourceSelector, id string) bool {
 
 // SecretValues returns the field in which a Secret has values, or "" if it has none or the object is no Secret.
 func SecretValues(object *unstructured.Unstructured) string {
-	if object.GroupVersionKind().GroupKind().String() != "Secret" {
+	if !strings.EqualFold(object.GroupVersionKind().GroupKind().String(), "Secret") { // a cluster refuses "secret" only after it is stored
 		return ""
 	}
 	for _, field := range []string{"data", "stringData"} {

@@ -94,13 +94,18 @@ func (p *packer) add(d Document) error {
 		p.warn("%s: %s", id, difference)
 	}
 	strip(object)
+	if strings.Contains(object.GroupVersionKind().Group, ".") && kindOf(object) != crdKind { // the group of each custom kind has a dot
+		if dropped := dropNulls(object.Object["spec"], "spec"); len(dropped) > 0 {
+			p.warn("%s: fields without a value are left out: %s", id, plain.Few(dropped, 3))
+		}
+	}
 	p.objects = append(p.objects, object)
 	return nil
 }
 
 // MustExist reduces a Secret to its name, because annotations can repeat its values. It reports whether the object is a Secret.
 func MustExist(object *unstructured.Unstructured) bool {
-	if kindOf(object) != "Secret" {
+	if !strings.EqualFold(kindOf(object), "Secret") {
 		return false
 	}
 	metadata := map[string]any{"name": object.GetName(), "namespace": object.GetNamespace()}

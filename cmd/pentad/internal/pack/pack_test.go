@@ -86,6 +86,10 @@ func TestBadInputIsRefusedWhole(t *testing.T) {
 		"save it as UTF-8":                                       changed("杭州", "\xba\xbc"),
 		"The largest is ConfigMap/shop/a with 1024 KiB":          changed("杭州", strings.Repeat("x", 1<<20)),
 		"aliases expand":                                         "[&a " + strings.Repeat("x", 1<<20) + strings.Repeat(", *a", 70) + "]",
+		"secret/default/key: stringData has values":              strings.Replace(secretYAML, "Secret", "secret", 1),
+		"line 4 is indented with a tab":                          changed("  name", "\tname"),
+		"line 1 begins with //":                                  "// settings\n" + settingsJSON,
+		`the kind "list": write List`:                            "{apiVersion: v1, kind: list, items: []}",
 		"the list is incomplete":                                 "{kind: List, metadata: {continue: x}, items: []}",
 		`/spec/replicas is "3"`:                                  `{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {replicas: "3"}}`,
 		"Secret/default/key: stringData has values":              secretYAML,
@@ -124,6 +128,13 @@ func TestWhatOneClusterHasSetIsRemoved(t *testing.T) {
 		{apiVersion: v1, kind: Service, metadata: {name: a, namespace: default}, spec: {}},
 		{apiVersion: v1, kind: Service, metadata: {name: b, namespace: default}, spec: {clusterIP: None}},
 		{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: a, namespace: default}, spec: {}}`)
+}
+
+func TestCustomObjectsLoseFieldsWithoutAValue(t *testing.T) {
+	const head = "{apiVersion: example.com/v1, kind: Pool, metadata: {name: a, namespace: shop}, spec: {values: {a: null}, "
+	if got := packs(t, head+"gates: null, list: [{b: null}]}}", head+"list: [{}]}}"); !strings.Contains(got, "spec.list[0].b") {
+		t.Errorf("got the warnings %q, want the fields", got)
+	}
 }
 
 func TestWhatIsNotHonoredIsNamed(t *testing.T) {

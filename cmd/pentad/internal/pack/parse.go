@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 
 	yamlv2 "go.yaml.in/yaml/v2"
 	yamlv3 "go.yaml.in/yaml/v3"
@@ -27,7 +28,7 @@ func parse(text []byte, add func(line int, value any) error) error {
 		documents, err = splitYAML(text)
 	}
 	if err != nil {
-		return process.ExplainYAML(text, err)
+		return explain(text, err)
 	}
 	for _, d := range documents {
 		var value any
@@ -36,10 +37,28 @@ func parse(text []byte, add func(line int, value any) error) error {
 			err = add(d.line, value)
 		}
 		if err != nil {
-			return process.ExplainYAML(text, fmt.Errorf("line %d: %w", d.line, err))
+			return explain(text, fmt.Errorf("line %d: %w", d.line, err))
 		}
 	}
 	return nil
+}
+
+var (
+	slashComment = regexp.MustCompile(`(?m)^[ \t]*//`)
+	tabIndent    = regexp.MustCompile(`(?m)^ *\t+[\w-]`)
+)
+
+// explain adds a likely cause that the parsers don't name.
+func explain(text []byte, err error) error {
+	err = process.ExplainYAML(text, err)
+	line := func(at []int) int { return 1 + bytes.Count(text[:at[0]], []byte("\n")) }
+	if at := slashComment.FindIndex(text); at != nil {
+		return fmt.Errorf("%w (line %d begins with //, which is no comment in JSON or YAML)", err, line(at))
+	}
+	if at := tabIndent.FindIndex(text); at != nil {
+		return fmt.Errorf("%w (line %d is indented with a tab, but YAML needs spaces)", err, line(at))
+	}
+	return err
 }
 
 func splitJSON(text []byte) (documents []rawDocument, err error) {

@@ -141,6 +141,9 @@ func (r *reader) add(source string, value any) error {
 		if kind := object.GroupVersionKind(); kind.Version == "" || kind.Kind == "" {
 			return errors.New("a Kubernetes object needs apiVersion and kind, such as apps/v1 and Deployment: add them, or remove this document")
 		}
+		if value["items"] != nil && object.GetName() == "" {
+			return fmt.Errorf("the document has items, but the kind %q: write List", object.GetKind())
+		}
 		r.documents = append(r.documents, Document{object, source})
 	default:
 		return errors.New("this is not a Kubernetes object: remove it")

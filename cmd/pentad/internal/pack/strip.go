@@ -77,6 +77,27 @@ func stripAllocated(object *unstructured.Unstructured) {
 	}
 }
 
+// dropNulls removes the fields without a value, and returns their paths. Charts leave many. A cluster ignores them when it creates a custom object,
+// but refuses them in a server-side apply. Those in spec.values stay, because in Helm's values null removes a default.
+func dropNulls(value any, path string) (dropped []string) {
+	switch value := value.(type) {
+	case []any:
+		for i, item := range value {
+			dropped = append(dropped, dropNulls(item, fmt.Sprintf("%s[%d]", path, i))...)
+		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			if field := path + "." + key; value[key] == nil {
+				delete(value, key)
+				dropped = append(dropped, field)
+			} else if field != "spec.values" {
+				dropped = append(dropped, dropNulls(value[key], field)...)
+			}
+		}
+	}
+	return dropped
+}
+
 func deleteKeys(fields map[string]any, keys ...string) {
 	for _, key := range keys {
 		delete(fields, key)
