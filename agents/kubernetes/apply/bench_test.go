@@ -16,9 +16,15 @@ import (
 	"pentad.dev/pentad/federation/application"
 )
 
-// BenchmarkApply compares the agent with plain applies at the same concurrency, for 1,000 applications of five objects without pods.
+// BenchmarkApply compares the agent with plain applies at the same concurrency, for applications of five objects without pods.
 // The two take turns in batches, so that both meet a cluster of the same size.
 func BenchmarkApply(b *testing.B) {
+	for _, n := range []int{200, 1000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) { benchmarkApply(b, n) })
+	}
+}
+
+func benchmarkApply(b *testing.B, n int) {
 	r := newRig(b, startMember(b), "bench")
 	r.run(configMap("warm", ""))
 	r.writes()
@@ -31,7 +37,7 @@ func BenchmarkApply(b *testing.B) {
 	config := rest.CopyConfig(r.Config)
 	config.QPS = -1
 	client := dynamic.NewForConfigOrDie(config)
-	const n, batch = 1000, 100
+	const batch = 100
 	var plain, checking, applying time.Duration
 	for first := 0; first < n; first += batch {
 		last := min(first+batch, n) - 1
