@@ -115,6 +115,7 @@ func TestAPreferenceBecomesTheDivisionOfItsOwnApplication(t *testing.T) {
 	for preference, want := range map[string]string{
 		`rebalance: true, clusters: {"*": {weight: 2}, cluster1: {minReplicas: 1, maxReplicas: 4}}`: `[{names: [cluster1, cluster2, cluster3]},
 			{rebalance: true, shares: [{in: {names: [cluster1]}, weight: 0, min: 1, max: 4}, {in: {}, weight: 2}]}]`,
+		"clusters: {gone: {weight: 1}}":      "[{names: [cluster1, cluster2, cluster3]}, {shares: [{in: {}, weight: 0}]}]",
 		"intersectWithClusterSelector: true": "[{names: [cluster1, cluster2]}, {}]",
 	} {
 		apps, _ := converted(t, read(t, shop+fed("Deployment", "shop", "a", `placement: {clusters: [{name: cluster1}], clusterSelector: {matchLabels: {tier: gold}}},

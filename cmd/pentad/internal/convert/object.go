@@ -43,7 +43,7 @@ func (h *host) resource(f *federated) (*resource, error) {
 		h.Warn("%s loses its values and overrides: the copies stay in the clusters, and you maintain them there", id)
 		return r, nil
 	case p != nil:
-		r.division = p.division()
+		r.division = p.division(clusters)
 		if err := unstructured.SetNestedField(r.object.Object, p.Total, "spec", "replicas"); err != nil {
 			return nil, fmt.Errorf("spec.template: %w", err)
 		}

@@ -88,18 +88,22 @@ type preference struct {
 	} `json:"clusters"`
 }
 
-// division always writes the weight, because an absent one is 0 for KubeFed and 1 for Pentad. The entry "*" comes last.
-func (p *preference) division() *v1alpha1.Division {
+// division always writes the weight, because an absent one is 0 for KubeFed and 1 for Pentad. The entry "*" comes last. Entries for other clusters
+// than these are dropped, because servers refuse the name of a cluster that has left.
+func (p *preference) division(clusters []string) *v1alpha1.Division {
 	var named, others []v1alpha1.ReplicaShare
 	for _, name := range slices.Sorted(maps.Keys(p.Clusters)) {
 		c := p.Clusters[name]
 		share := v1alpha1.ReplicaShare{Weight: &c.Weight, Min: c.Min, Max: c.Max}
 		if name == "*" {
 			others = append(others, share)
-		} else {
+		} else if slices.Contains(clusters, name) {
 			share.In.Names = []string{name}
 			named = append(named, share)
 		}
+	}
+	if len(p.Clusters) > 0 && len(named)+len(others) == 0 { // no shares would mean equal weights
+		others = []v1alpha1.ReplicaShare{{Weight: new(int32(0))}}
 	}
 	return &v1alpha1.Division{Rebalance: p.Rebalance, Shares: append(named, others...)}
 }
