@@ -139,7 +139,7 @@ var pure = map[string][]string{
 }
 
 // shells are packages in a pure folder that may do I/O.
-var shells = []string{"unitization/permit/stream", "unitization/permit/permitpb"}
+var shells = []string{"unitization/permit/stream", "unitization/permit/permitpb", "federation/application/link", "federation/application/link/linkpb"}
 
 func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
 
