@@ -35,6 +35,9 @@ const externalMetricsAnnotation = "pentad.dev/external-metrics"
 // deployAnnotation of a Cluster is "true" if its manifests let the agent apply Applications.
 const deployAnnotation = "pentad.dev/deploy"
 
+// proxyAnnotation of a Cluster is "false" if its manifests give the users of Pentad's API no access to it.
+const proxyAnnotation = "pentad.dev/proxy"
+
 func newClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
@@ -95,6 +98,7 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 		Imports: cluster.Spec.Imports != nil, ServiceEntries: cluster.Spec.ServiceEntries != nil,
 		ExternalMetrics: cluster.Annotations[externalMetricsAnnotation] == "true",
 		Deploy:          cluster.Annotations[deployAnnotation] == "true",
+		NoProxy:         cluster.Annotations[proxyAnnotation] == "false",
 	}
 	if config.Imports {
 		config.ImportNamespaces = cluster.Spec.Imports.NamespaceSelector
@@ -210,7 +214,7 @@ servers as they are now. kubectl replaces one pod after the other; the agent and
 type keptFlags struct {
 	image           string
 	externalMetrics bool
-	deploy          bool
+	deploy, proxy   bool
 	// given reports whether the command line has a flag.
 	given func(name string) bool
 }
@@ -221,6 +225,7 @@ func (f *keptFlags) register(cmd *cobra.Command) {
 	all.BoolVar(&f.externalMetrics, "external-metrics", false,
 		"serve the planned load of TrafficShifts to HorizontalPodAutoscalers, until an upgrade has --external-metrics=false")
 	all.BoolVar(&f.deploy, "deploy", false, "let the agent apply Applications, until an upgrade has --deploy=false")
+	all.BoolVar(&f.proxy, "proxy", true, "let Pentad's admins and viewers read workloads and logs with kubectl; --proxy=false lasts until an upgrade has --proxy")
 	f.given = all.Changed
 }
 
@@ -233,6 +238,9 @@ func (f *keptFlags) annotate(cluster *v1alpha1.Cluster) {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, deployAnnotation, "true")
 	} else if f.given("deploy") {
 		delete(cluster.Annotations, deployAnnotation)
+	}
+	if f.given("proxy") {
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, proxyAnnotation, fmt.Sprint(f.proxy))
 	}
 	if f.externalMetrics {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, externalMetricsAnnotation, "true")

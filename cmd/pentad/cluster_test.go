@@ -99,6 +99,11 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 			t.Errorf("with %s, the agent serves external metrics: %t, want %t", step.flag, got, step.want)
 		}
 	}
+	for _, flag := range []string{"--proxy=false", "--relay-tokens=false", "--proxy"} {
+		if text := a.pentad("cluster", "upgrade", "hz-a-k8s", flag); strings.Contains(text, "userextras/") != (flag == "--proxy") {
+			t.Errorf("the agent must impersonate users again only after --proxy; with %s, got:\n%s", flag, text)
+		}
+	}
 	for _, flag := range []string{"--deploy", "--relay-tokens=false", "--deploy=false"} {
 		text, want := a.pentad("cluster", "upgrade", "hz-a-k8s", flag), flag != "--deploy=false"
 		if strings.Contains(text, "deploy: true") != want || strings.Contains(text, "- pentad-deployer") != want {

@@ -57,6 +57,13 @@ func TestKubectlAndOrdersUseTheAgentsOwnConnection(t *testing.T) {
 	f.asMember("create rolebinding pentad-team --clusterrole pentad-view --user pentad:team")
 	kubectl(team, "Running")
 
+	t.Log("the cluster opts out")
+	without, err := f.printed(f.within(), "upgrade", c.Name(), "--proxy=false", "--image", pentadImage)
+	f.must(err)
+	_, err = f.kubectl(c.Kubeconfig(), without, "apply", "-f", "-")
+	f.must(err)
+	kubectl("get --raw /apis/pentad.dev/v1alpha1/clusters/hz-a-k8s/proxy/api/v1/pods", "cannot impersonate")
+
 	t.Log("an agent refuses orders until it may deploy")
 	deployment, _, _ := strings.Cut(shop(c.Name(), "orders"), "---")
 	_, err = f.kubectl(f.kubeconfig, "apiVersion: pentad.dev/v1alpha1\nkind: Application\nmetadata: {name: orders}\nspec:\n placement: {}\n adopt: Always\n resources:\n -"+
@@ -64,7 +71,7 @@ func TestKubectlAndOrdersUseTheAgentsOwnConnection(t *testing.T) {
 	f.must(err)
 	pentad("app show orders", "upgrade hz-a-k8s --deploy")
 	f.asMember("create rolebinding pentad-deployer --clusterrole cluster-admin --serviceaccount default:pentad-deployer")
-	text, err := f.printed(f.within(), "upgrade", c.Name(), "--deploy", "--image", pentadImage)
+	text, err := f.printed(f.within(), "upgrade", c.Name(), "--deploy", "--proxy", "--image", pentadImage)
 	f.must(err)
 	f.must(c.Apply(f.within(), text))
 	pentad("app show orders", "RolledOut")

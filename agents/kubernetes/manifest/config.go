@@ -62,6 +62,8 @@ type Config struct {
 	ExternalMetrics bool
 	// Deploy says that the agent applies Applications, with the roles that are bound to Deployer.
 	Deploy bool
+	// NoProxy says that the agent may not pass on the requests of the users of Pentad's API.
+	NoProxy bool
 	// Tokens are the files to join with. Those that are empty are left out.
 	Tokens Tokens
 }

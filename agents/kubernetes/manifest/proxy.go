@@ -11,6 +11,9 @@ import (
 // Kubernetes' own role "view" lacks Nodes, has ConfigMaps, and grows with whatever operators aggregate into it.
 func (c Config) proxyRights() []runtime.Object {
 	grant := func(name string, subjects []rbacv1.Subject, rules ...rbacv1.PolicyRule) []runtime.Object {
+		if c.NoProxy { // an empty role revokes what an earlier manifest has granted
+			rules = []rbacv1.PolicyRule{}
+		}
 		meta := c.named(name, Agent)
 		meta.Namespace = ""
 		return []runtime.Object{
