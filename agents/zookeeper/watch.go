@@ -142,11 +142,11 @@ func (c *client) run(w *watch, out registry.Observer) error {
 				return context.Cause(w.session.ctx)
 			case <-w.fired.wake:
 			case <-check.C:
-				// A server answers reads and pings from its own copy. Only a sync shows that it still follows a leader.
-				if err := w.session.sync(); err != nil {
-					return err
-				}
 				if !c.faults.trustWatches.Active() {
+					// A server answers reads and pings from its own copy. Only a sync shows that it still follows a leader.
+					if err := w.session.sync(); err != nil {
+						return err
+					}
 					unchecked = slices.Collect(maps.Keys(w.nodes))
 				}
 			}
