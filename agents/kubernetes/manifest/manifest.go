@@ -72,9 +72,19 @@ func LeaveCluster(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all [][]byte
 	// The workloads go first, so that they make nothing again. The ClusterRole comes after its binding, and what it owns goes with it.
-	for _, object := range slices.Backward(append(objects, made...)) {
+	return deletions(append(objects, made...))
+}
+
+// LeaveName returns only those objects of LeaveCluster that the manifest of no other name has.
+func LeaveName(name string) ([]byte, error) {
+	return deletions(Config{Cluster: name, Imports: true}.importsPolicy())
+}
+
+// deletions returns the kinds and names of objects, in reverse order.
+func deletions(objects []runtime.Object) ([]byte, error) {
+	var all [][]byte
+	for _, object := range slices.Backward(objects) {
 		kinds, _, err := scheme.Scheme.ObjectKinds(object)
 		if err != nil {
 			return nil, err
