@@ -14,6 +14,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"pentad.dev/pentad/agents/source"
 )
@@ -114,8 +115,19 @@ func (a *access) noteOwn(resource schema.GroupResource, consequence string, err 
 	case a == nil, apierrors.IsConflict(err):
 	case err == nil:
 		a.note("update", resource, nil)
-	case errors.As(err, new(*apierrors.StatusError)): // the informers say when the API server is away
+	case errors.As(err, new(*apierrors.StatusError)): // noteUnanswered takes the other errors
 		a.note("update", resource, MissingError(consequence+": "+err.Error()))
+	}
+}
+
+// errNoAnswer replaces all timeouts, whose texts differ from call to call.
+var errNoAnswer = errors.New("requests time out: check kube-apiserver, its etcd and the network")
+
+// noteUnanswered takes the result of a write that the agent repeats all the time, and reports it if it got no answer. The informers
+// can't do that: a frozen server's watches look idle, and client-go's Request.Watch turns a timeout into an empty stream.
+func (a *access) noteUnanswered(resource schema.GroupResource, err error) {
+	if a != nil && err != nil && !errors.As(err, new(*apierrors.StatusError)) {
+		a.note("update", resource, err)
 	}
 }
 
@@ -142,6 +154,8 @@ func (c call) explain(err error) error {
 		return fmt.Errorf("the Kubernetes cluster has no resource %s: %s", c.resource, remedy)
 	case apierrors.IsUnauthorized(err):
 		return fmt.Errorf("%w: the cluster's API server refuses the agent's credentials: renew its ServiceAccount token or kubeconfig", source.ErrLost)
+	case utilnet.IsTimeout(err):
+		err = errNoAnswer
 	}
 	if request := (*url.Error)(nil); errors.As(err, &request) {
 		err = request.Err // the URL differs each time

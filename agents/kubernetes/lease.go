@@ -154,6 +154,9 @@ func (l *Lease) Keep(ctx context.Context) error {
 			continue // the next look says who holds it
 		}
 		l.access.noteOwn(coordinationv1.Resource("leases"), "the agent can't renew its Lease, so it updates no imports and no status of routes", err)
+		if !l.Confirmed() { // a single slow call is no outage
+			l.access.noteUnanswered(coordinationv1.Resource("leases"), err)
+		}
 		if failing != (err != nil) {
 			if failing = err != nil; failing {
 				l.log.Warn("the Lease isn't renewed: this replica stays active until another one takes over", "error", err)

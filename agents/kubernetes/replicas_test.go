@@ -210,3 +210,28 @@ func TestADeletedLeaseAndSecretAreReportedUntilTheAgentMayCreateThem(t *testing.
 		}
 	})
 }
+
+func TestAFrozenAPIServerIsReportedUntilItAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var frozen atomic.Bool
+		core := corefake.NewClientset()
+		core.PrependReactor("*", "*", func(clienttesting.Action) (bool, runtime.Object, error) {
+			return frozen.Load(), nil, context.DeadlineExceeded
+		})
+		c := &Connection{Core: core, access: newAccess(quiet)}
+		lease := NewLease(c, Config{}, "a", "", quiet)
+		_, err := lease.Acquire(t.Context())
+		check(t, err)
+		go func() { _ = lease.Keep(t.Context()) }()
+		frozen.Store(true)
+		time.Sleep(callWithin)
+		check(t, c.access.problem())
+		time.Sleep(leaseLasts)
+		if got := c.access.problem(); !errors.Is(got, errNoAnswer) {
+			t.Errorf("got %v, want %v", got, errNoAnswer)
+		}
+		frozen.Store(false)
+		time.Sleep(2 * leaseEvery)
+		check(t, c.access.problem())
+	})
+}
