@@ -226,3 +226,18 @@ func TestCallsStayInADrainedCellIfTheOtherActiveCellsCannotServe(t *testing.T) {
 		}
 	}
 }
+
+func TestAPortWithoutEndpointsIsNamed(t *testing.T) {
+	e := newEstate(t)
+	e.exports("a", healthy, "orders")
+	s := e.survey("a")
+	value, err := model.Encode(&modelpb.Service{Name: "orders", Ports: []*modelpb.Port{{Name: "admin", Number: 90}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.catalog.Apply("b/vm", feed.Batch{Records: []*feed.Record{{Kind: model.KindService, Key: "orders", Value: value}}})
+	service, _ := s.catalog.Service("orders")
+	if got, want := Unserved(service, s.callers), "for port admin, though"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -99,7 +99,22 @@ func Unserved(service *catalog.Service, callers []tiers.From) string {
 		return fmt.Sprintf("%s: there are some in %s, but in another network: see spec.network and spec.gateways of the Clusters", message,
 			strings.Join(healthy, ", "))
 	}
+	if dead := deadPorts(service); len(dead) > 0 && len(dead) < len(service.Ports) {
+		return fmt.Sprintf("%s for port %s, though other ports have some: check that healthy instances have the port (in Kubernetes, its targetPort)",
+			message, strings.Join(dead, ", "))
+	}
 	return message + ": no center has any: check the instances and their health checks"
+}
+
+// deadPorts returns the names of the ports that have no healthy endpoint in any center.
+func deadPorts(s *catalog.Service) (names []string) {
+	one := *s
+	for i, p := range s.Ports {
+		if one.Ports = s.Ports[i : i+1]; len(healthyIn(&one)) == 0 {
+			names = append(names, p.GetName())
+		}
+	}
+	return names
 }
 
 func runsIn(s *catalog.Service, center string) bool {
