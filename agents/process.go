@@ -160,6 +160,7 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 			Sinks:  []imports.Sink{mcs.NewSink(replica.connection), istio.NewSink(replica.connection)},
 			Intent: p.intent, Catalog: p.mirror, OwnReady: p.agent.Ready, Active: replica.lease.Confirmed, Log: p.log,
 		})
+		metrics.MustRegister(p.imports.Collector())
 	}
 	p.admin = process.Admin{
 		Listener: p.listeners[adminListener], Metrics: metrics, Ready: p.agent.Ready, Status: p.status, Log: p.log,

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -271,4 +272,11 @@ func (i *Importer) Status() (s Status) {
 	}
 	s.Imports = len(imported)
 	return s
+}
+
+// Collector counts the problems of Status. They leave the Cluster Ready, so nothing else shows them outside of the cluster.
+func (i *Importer) Collector() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "pentad_agent_imports_refused", Help: "Imports that the agent can't write into its Kubernetes cluster.",
+	}, func() float64 { return float64(len(i.Status().Problems)) })
 }

@@ -33,6 +33,7 @@ type place struct {
 // endpointSlices returns those of an import, by name. Each has one source cluster. live is Import.live.
 func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *catalog.Service, names map[string]string) (all []*discoveryv1.EndpointSlice, live bool) {
 	clusters := map[string]map[netip.Addr][]*place{}
+	livePorts := map[int]bool{}
 	for i, port := range s.Ports {
 		for _, c := range v.Chosen(s, port) {
 			if clusters[c.Name] == nil {
@@ -40,7 +41,9 @@ func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *cata
 			}
 			silent := slices.ContainsFunc(s.Clusters, func(in catalog.ClusterEndpoints) bool { return in.Cluster == c.Name && in.Silent })
 			for _, e := range c.Endpoints {
-				live = live || !silent && !e.Lost && e.State == modelpb.EndpointState_ENDPOINT_STATE_READY
+				if !silent && !e.Lost && e.State == modelpb.EndpointState_ENDPOINT_STATE_READY {
+					livePorts[i] = true
+				}
 				put(clusters[c.Name], i, e)
 			}
 		}
@@ -72,7 +75,7 @@ func endpointSlices(v imports.View, at cache.ObjectName, derived string, s *cata
 		}
 	}
 	slices.SortFunc(all, func(a, b *discoveryv1.EndpointSlice) int { return cmp.Compare(a.Name, b.Name) })
-	return all, live
+	return all, len(livePorts) == len(s.Ports)
 }
 
 // put adds an endpoint of a port. An endpoint of a slice has one state, and one number for each port.

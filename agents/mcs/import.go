@@ -37,7 +37,7 @@ type Import struct {
 	EndpointSlices []*discoveryv1.EndpointSlice
 	// known are the clusters that export the service, also those without endpoints for this one.
 	known []string
-	// live is true if a ready endpoint comes from a cluster and a registry that answer.
+	// live is true if each port has a ready endpoint from a cluster and a registry that answer.
 	live bool
 }
 
@@ -54,8 +54,8 @@ func newImport(v imports.View, s *catalog.Service) *Import {
 		i.ServiceImport.OwnerReferences = []metav1.OwnerReference{*v.Owner}
 	}
 	i.EndpointSlices, i.live = endpointSlices(v, at, i.Service.Name, s, names)
-	// With Local, kube-proxy drops all calls unless an endpoint is on a Node of this cluster.
-	if !i.has(func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready && e.NodeName != nil }) {
+	// With Local, kube-proxy drops all calls of a port unless one of its endpoints is on a Node of this cluster.
+	if !i.ready() || len(i.portsWithout(onOwnNode)) > len(i.portsWithout(anywhere)) {
 		i.Service.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyCluster)
 	}
 	i.Service.Spec.TrafficDistribution = i.ServiceImport.Spec.TrafficDistribution
@@ -225,10 +225,25 @@ func digest(values ...any) string {
 }
 
 // ready reports whether callers reach any endpoint.
-func (i *Import) ready() bool {
-	return i.has(func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready })
-}
+func (i *Import) ready() bool { return len(i.portsWithout(anywhere)) < len(i.Service.Spec.Ports) }
 
-func (i *Import) has(wanted func(discoveryv1.Endpoint) bool) bool {
-	return slices.ContainsFunc(i.EndpointSlices, func(s *discoveryv1.EndpointSlice) bool { return slices.ContainsFunc(s.Endpoints, wanted) })
+func anywhere(discoveryv1.AddressType, discoveryv1.Endpoint) bool      { return true }
+func onOwnNode(_ discoveryv1.AddressType, e discoveryv1.Endpoint) bool { return e.NodeName != nil }
+
+// portsWithout returns the ports, such as 80/TCP, that have no endpoint that is ready and usable.
+func (i *Import) portsWithout(usable func(discoveryv1.AddressType, discoveryv1.Endpoint) bool) (all []string) {
+	served := map[string]bool{}
+	for _, s := range i.EndpointSlices {
+		if slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool { return *e.Conditions.Ready && usable(s.AddressType, e) }) {
+			for _, p := range s.Ports {
+				served[*p.Name] = true
+			}
+		}
+	}
+	for _, p := range i.Service.Spec.Ports {
+		if !served[p.Name] {
+			all = append(all, fmt.Sprintf("%d/%s", p.Port, p.Protocol))
+		}
+	}
+	return all
 }

@@ -132,3 +132,48 @@ func TestAnImportIsReadyOnlyWithAReadyEndpointOfALiveCluster(t *testing.T) {
 		}
 	}
 }
+
+// onPort returns an IPv4 export with the policy Local and one port. Without an address, it has no endpoint.
+func onPort(port int, address string, silent bool) importstest.Member {
+	m := importstest.Member{Silent: silent, Service: fmt.Appendf(nil, `{"ports": [{"name": "p%d", "number": %[1]d}],
+		"details": {"ipFamilies": ["IP_FAMILY_IPV4"], "internalTrafficPolicy": "INTERNAL_TRAFFIC_POLICY_LOCAL"}}`, port)}
+	if address != "" {
+		m.Slices = append(m.Slices, fmt.Appendf(nil,
+			`{"portNames": ["p%d"], "endpoints": [{"address": %q, "ports": [%[1]d], "details": {"node": "n"}}]}`, port, address))
+	}
+	return m
+}
+
+func TestReadinessAndLocalTrafficCountEachPort(t *testing.T) {
+	for want, far := range map[string]importstest.Member{
+		"Local True":                         onPort(80, "10.2.0.1", false),
+		"Cluster True":                       onPort(90, "10.2.0.1", false),
+		"Cluster Unknown":                    onPort(90, "10.2.0.1", true),
+		"Local False calls to 90/TCP fail":   onPort(90, "", false),
+		"Cluster False calls to 90/TCP fail": onPort(90, "fd00::1", false),
+	} {
+		scene := importstest.Scene{Clusters: map[string]importstest.Member{"a1-k8s": onPort(80, "10.1.0.1", false), "b1-k8s": far}}
+		made := new(site).follow(t, scene.Service(t, "orders.shop"))
+		ready := made.serviceImport.Status.Conditions[0]
+		if got := fmt.Sprintln(*made.services[0].Spec.InternalTrafficPolicy, ready.Status, ready.Message); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnImportThatCannotBeDeletedIsNotReady(t *testing.T) {
+	for want, refused := range map[string]error{"webhook": errors.New("failed calling webhook"), "finalizer": nil} {
+		made := new(site).follow(t, database(t, "b1-k8s", ""))
+		if refused == nil {
+			made.serviceImport.DeletionTimestamp = new(metav1.Now())
+		}
+		steps, _, err := made.existing.steps(nil, always, refused)
+		if check(t, err); len(steps) != 4 {
+			t.Fatalf("%s: got %v, want a status and three deletions", want, steps)
+		}
+		made.take(t, steps[0])
+		if got := made.serviceImport.Status.Conditions[0]; got.Status != metav1.ConditionFalse || !strings.Contains(got.Message, want) {
+			t.Errorf("got %v, want False because of a %s", got, want)
+		}
+	}
+}

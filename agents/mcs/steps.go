@@ -63,7 +63,10 @@ func (e existing) steps(want *Import, withdrawn func(cluster string) bool, refus
 			}
 			return all, true, nil
 		}
-		return e.removal(), false, nil
+		if e.serviceImport != nil && (refused != nil || e.serviceImport.DeletionTimestamp != nil) {
+			e.status(&Import{ServiceImport: e.serviceImport}, nil, leftOver(refused), &all)
+		}
+		return append(all, e.removal()...), false, nil
 	}
 	if e.serviceImport == nil {
 		return []imports.Step{{Verb: imports.Create, Object: want.ServiceImport}}, false, nil // the others need its UID

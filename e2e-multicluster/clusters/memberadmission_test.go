@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -34,6 +35,23 @@ func (m *members) dryRun(want string, args ...string) {
 	})
 }
 
+// agentMetrics returns the metrics of the active agent in here.
+func (m *members) agentMetrics(ctx context.Context) (string, error) {
+	lease, err := m.here.CoordinationV1().Leases(manifest.Namespace).Get(ctx, manifest.Agent, metav1.GetOptions{})
+	m.must(err)
+	host, _, err := net.SplitHostPort(lease.Annotations["pentad.dev/pods-address"])
+	m.must(err)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(host, "7500")+"/metrics", nil)
+	m.must(err)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	return string(text), err
+}
+
 func (m *members) quota() {
 	m.Log("a quota refuses one import")
 	const quota = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: small}\nspec: {hard: {services: 1}}"
@@ -44,10 +62,12 @@ func (m *members) quota() {
 	m.dryRun("exceeded quota", "create", "service", "clusterip", "probe", "--tcp=80")
 	url := m.exportThere("limited", "")
 	m.importSays(m.here, "limited", "^False .*exceeded quota: small")
+	m.matches("pentad_agent_imports_refused 1", m.agentMetrics)
 	m.problemsAre("orders", `^\[\]$`)
 	m.clusterSays(m.here, "Ready=True")
 	m.must(m.here.Delete(m.within(), quota))
 	m.importSays(m.here, "limited", "^True")
+	m.matches("pentad_agent_imports_refused 0", m.agentMetrics)
 	m.answered(m.caller, url, m.there)
 }
 
@@ -163,11 +183,10 @@ func (m *members) secondName() {
 	if after := state(); after != before || !strings.Contains(after, "serviceimports") {
 		m.Errorf("the first name had %s, and has %s", before, after)
 	}
-	_, err = m.printed(m.within(), "leave", "second")
+	text, err = m.printed(m.within(), "leave", "second")
 	m.must(err)
+	m.must(m.here.Delete(m.within(), text))
 	url := m.exportThere("later", "")
 	m.importSays(m.here, "later", "^True")
 	m.answered(m.caller, url, m.there)
-	_, err = m.kubectl(m.here.Kubeconfig(), "", "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "pentad-imports-second")
-	m.must(err)
 }

@@ -103,6 +103,13 @@ groups:
     annotations:
       summary: "Endpoints of {{ $value }} clusters are withdrawn"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#endpoints-are-withdrawn-or-held-back
+  - alert: PentadImportRefused
+    expr: pentad_agent_imports_refused > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} can't write {{ $value }} imports into its Kubernetes cluster"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-import-is-refused
   - alert: PentadRegistryNotSynced
     expr: sum without (state) (pentad_agent_registry_state{state!~"Synced|Purging|Purged"}) > 0
     for: 5m
