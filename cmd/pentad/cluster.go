@@ -271,7 +271,7 @@ func writeManifest(out io.Writer, config manifest.Config) error {
 }
 
 func newClusterLeaveCommand() *cobra.Command {
-	var dryRun, all bool
+	var dryRun, second bool
 	cmd := &cobra.Command{
 		Use:   "leave NAME",
 		Short: "Withdraw a cluster from the estate, and print what to delete in it",
@@ -283,19 +283,12 @@ The command may be repeated.`,
 		Example: `  pentad cluster leave hz-a-k8s --kubeconfig PENTAD | kubectl --kubeconfig MEMBER delete --ignore-not-found -f -`,
 		Args:    cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			second, err := mayBeSecondName(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
 			if err := leave(cmd.Context(), cmd.ErrOrStderr(), c, args[0], dryRun); err != nil {
 				return err
 			}
 			objects := manifest.LeaveCluster
-			if second && !all {
+			if second {
 				objects = manifest.LeaveName
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: no agent of %[1]s is known to have connected, so its Kubernetes cluster may run under another name. "+
-					"The output leaves out the agent, the relays and their rights. If `kubectl -n %[2]s get deployment -L app.kubernetes.io/instance` "+
-					"there shows %[1]s, repeat the command with --all.\n", args[0], manifest.Namespace)
 			}
 			text, err := objects(args[0])
 			if err != nil {
@@ -306,29 +299,8 @@ The command may be repeated.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing, and show what would be done")
-	cmd.Flags().BoolVar(&all, "all", false, "print all objects, even if the agent never connected and they may belong to another name")
+	cmd.Flags().BoolVar(&second, "second-name", false, "the Kubernetes cluster has joined under another name too: leave out that name's objects")
 	return cmd
-}
-
-// mayBeSecondName reports whether no agent of a name is known to have connected, while other Kubernetes clusters are declared. The
-// manifests of all names have the same objects, so deleting them could remove the agent, the relays and the imports of another name.
-func mayBeSecondName(ctx context.Context, c *client.Client, name string) (bool, error) {
-	known, err := c.Identities(ctx)
-	if err != nil || slices.ContainsFunc(known, func(i client.Identity) bool { return i.Identity == "agent/"+name && i.Serial != "" }) {
-		return false, err
-	}
-	clusters, err := c.Clusters().List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return false, err
-	}
-	others := false
-	for _, cluster := range clusters.Items {
-		if cluster.Name == name && meta.IsStatusConditionTrue(cluster.Status.Conditions, v1alpha1.ConditionConnected) {
-			return false, nil
-		}
-		others = others || cluster.Name != name && cluster.Spec.Type == v1alpha1.ClusterKubernetes
-	}
-	return others, nil
 }
 
 // leave withdraws a cluster and revokes its certificates. If a run was interrupted, the next one does the rest.

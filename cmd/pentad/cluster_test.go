@@ -116,12 +116,11 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 
 	a.pentad("cluster", "join", "second", "--center", "hz-a")
 	for range 2 {
-		if got := a.pentad("cluster", "leave", "second"); strings.Count(got, "kind: ") != 2 || strings.Count(got, "name: pentad-imports-second") != 2 {
-			t.Errorf("a name that never connected must delete only its own policy, got\n%s", got)
+		if got := a.pentad("cluster", "leave", "second", "--second-name"); strings.Count(got, "kind: ") != 2 || strings.Count(got, "name: pentad-imports-second") != 2 {
+			t.Errorf("a second name must delete only its own policy, got\n%s", got)
 		}
 	}
-	demand(t, a.pentad("cluster", "leave", "second", "--all"), "kind: Deployment")
-	a.pentad("cluster", "join", "third", "--center", "hz-a") // beside it, a cluster that has connected still deletes everything
+	demand(t, a.pentad("cluster", "leave", "second"), "kind: Deployment")
 
 	demand(t, a.fails("cluster", "leave", "hz-a-vm"), `cluster "hz-a-vm" exists already, with type VM`)
 	demand(t, a.fails("cluster", "leave", "hz-a-k9s"), `cluster "hz-a-k9s" is not declared`)

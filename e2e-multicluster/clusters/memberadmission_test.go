@@ -183,7 +183,7 @@ func (m *members) secondName() {
 	if after := state(); after != before || !strings.Contains(after, "serviceimports") {
 		m.Errorf("the first name had %s, and has %s", before, after)
 	}
-	text, err = m.printed(m.within(), "leave", "second")
+	text, err = m.printed(m.within(), "leave", "second", "--second-name")
 	m.must(err)
 	m.must(m.here.Delete(m.within(), text))
 	url := m.exportThere("later", "")

@@ -28,7 +28,7 @@ func namePolicy() []runtime.Object {
 		Validations: []admissionv1.Validation{{
 			Expression: `variables.first == "" || variables.second in ["", variables.first]`, Reason: new(metav1.StatusReasonForbidden),
 			MessageExpression: `"this Kubernetes cluster has joined as " + variables.first + " already. To drop the second name, run ` + "`" +
-				`pentad cluster leave " + variables.second + "` + "`" + `, and don't pass its output to kubectl"`,
+				`pentad cluster leave " + variables.second + " --second-name` + "`" + `: without that flag, its output deletes the objects of the first"`,
 		}},
 	})
 }

@@ -36,7 +36,8 @@ spec:
   - expression: variables.first == "" || variables.second in ["", variables.first]
     messageExpression: '"this Kubernetes cluster has joined as " + variables.first
       + " already. To drop the second name, run `pentad cluster leave " + variables.second
-      + "`, and don''t pass its output to kubectl"'
+      + " --second-name`: without that flag, its output deletes the objects of the
+      first"'
     reason: Forbidden
   variables:
   - expression: oldObject.metadata.?labels[?"app.kubernetes.io/instance"].orValue("")
