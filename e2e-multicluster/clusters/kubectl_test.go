@@ -116,6 +116,6 @@ func (f *federation) follow(args string) func(want string) {
 				return
 			}
 		}
-		f.Fatalf("kubectl %s ended without printing %q", args, want)
+		f.Fatalf("kubectl %s ended without printing %q: %v", args, want, lines.Err())
 	}
 }
