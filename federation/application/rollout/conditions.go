@@ -36,6 +36,9 @@ func (r *run) conclude(leaving string) {
 	if s.Rollout == nil {
 		sum = r.atRest()
 	}
+	if text := r.degradation(sum.ready == metav1.ConditionTrue); text != "" && !sum.stalled {
+		s.Message, sum = text, summary{ready: metav1.ConditionFalse, reason: degraded, stalled: true}
+	}
 	switch {
 	case r.Digest == "":
 		s.Message, problem = "", cmp.Or(problem, "spec.resources is empty")

@@ -237,7 +237,7 @@ func TestLeavingClusters(t *testing.T) {
 	e := running(t, "ab")
 	e.site("a").Placed, e.site("b").dead = false, true
 	e.work(e.site("b"))
-	e.settle().is("RolledOut", "v1 v1").says(Reconciling, "b must be ready first").site("b").dead = false
+	e.settle().is("RolledOut", "v1 v1").says(Stalled, "b must be ready first").site("b").dead = false
 	e.settle().is("RolledOut", "- v1").require(len(e.app.Status.Clusters) == 1, "no Assignment for a")
 	e.site("a").Placed, e.site("b").Placed = true, false
 	e.settle().is("RolledOut", "v1 v1").says(Stalled, "would leave b").must("confirm").settle().is("RolledOut", "v1 -")

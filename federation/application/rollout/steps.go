@@ -129,10 +129,7 @@ func (r *run) participants() (present, absent []*member) {
 }
 
 func (r *run) enforceDeadline(c *clock, l lag) {
-	at, deadline := r.status.Rollout, DefaultDeadline
-	if d := r.app.Spec.Rollout.Deadline; d != nil {
-		deadline = d.Duration
-	}
+	at, deadline := r.status.Rollout, r.deadline()
 	overdue := r.Now.Sub(c.began)-c.exempt >= deadline && l.kind != maturing
 	switch {
 	case l.kind == blocked && (!overdue || at.Activity == checking):

@@ -83,6 +83,8 @@ type Watch struct {
 	revision uint64
 	inForce  time.Time
 	clock    clock
+	// lapses has the clusters that were not ready a short time ago.
+	lapses map[string]lapse
 }
 
 // member is a cluster, with the conclusions from its report.
