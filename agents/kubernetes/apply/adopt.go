@@ -109,10 +109,14 @@ func fieldsOf(e metav1.ManagedFieldsEntry) *fieldpath.Set {
 	return fields
 }
 
-// patchMetadata changes the live object, unless another client has changed it first.
 func (p *pass) patchMetadata(o *object, metadata map[string]any) error {
-	metadata["resourceVersion"] = o.live.GetResourceVersion()
-	patch, err := json.Marshal(map[string]any{"metadata": metadata})
+	return p.patch(o, map[string]any{"metadata": metadata})
+}
+
+// patch changes the live object, unless another client has changed it first.
+func (p *pass) patch(o *object, fields map[string]any) error {
+	set(&unstructured.Unstructured{Object: fields}, o.live.GetResourceVersion(), "metadata", "resourceVersion")
+	patch, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,7 @@ func TestApplicationsInACluster(t *testing.T) {
 			"refusals": namesRefusals, "quota": namesQuotas, "bundle": bringsNamespaceAndCRD, "passwords": waitsForSecrets,
 			"adoption": adoptsWithoutRestarts, "always": adoptsWhatDiffers, "drift": correctsDrift, "autoscaler": leavesReplicasToTheAutoscaler,
 			"partitions": followsPartitions, "jobs": runsAJobOnce, "pulls": pullsImages, "reasons": namesThePodsReason,
+			"config": restartsPodsForTheirConfigMaps, "moving": movesAKeptObject, "strategy": changesTheStrategy,
 			"canary": runsACanary, "hanging": outlastsHangingRequests, "rights": hasFewRightsOfItsOwn, "webhook": namesAWebhook,
 		} {
 			t.Run(name, func(t *testing.T) {

@@ -39,6 +39,7 @@ type object struct {
 	autoscaler *unstructured.Unstructured // the HorizontalPodAutoscaler that scales it
 	external   bool                       // the autoscaler isn't part of the application
 	completed  bool                       // it is a Job that must not run again
+	config     string                     // the hash of the ConfigMaps that its pods name
 
 	action action
 	drift  drift

@@ -37,8 +37,9 @@ type pass struct {
 
 // release is a rendered variant.
 type release struct {
-	content manifest.Content
-	objects []*unstructured.Unstructured
+	content        manifest.Content
+	objects        []*unstructured.Unstructured
+	configurations configurations
 }
 
 // pass returns the application's reports, and whether to look again later. It frees the slot that the caller has taken.
@@ -153,7 +154,7 @@ func (p *pass) render(v v1alpha1.Variant) (*release, error) {
 	if err != nil {
 		return nil, refused("%v", err)
 	}
-	p.releases[key] = &release{content, objects}
+	p.releases[key] = newRelease(content, objects)
 	return p.releases[key], nil
 }
 

@@ -50,6 +50,7 @@ func (p *pass) plan(v v1alpha1.Variant, as role) []*object {
 		o := &object{id: manifest.ID(declared), role: as, declared: declared}
 		o.paths, _ = r.content.Kind(declared)
 		o.err = p.locate(o)
+		o.config = r.configurations.of(o)
 		if seen[o.id] {
 			o.err = refused("metadata.namespace: two resources of the release are this object; remove one")
 		}
@@ -71,7 +72,7 @@ func (p *pass) canary(next *release) (*release, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &release{next.content, manifest.Canary(stable.objects, next.objects)}, nil
+	return newRelease(next.content, manifest.Canary(stable.objects, next.objects)), nil
 }
 
 // locate finds an object's resource, its namespace, and its live version.
@@ -164,7 +165,8 @@ func (p *pass) decide(o *object) error {
 	}
 	name, holds := owner(o.live)
 	if holds && name != p.app.name {
-		return refused("metadata.name: the object belongs to the Application %s; remove it from one of the two", name)
+		return refused("metadata.name: the object belongs to the Application %s; remove it from one of the two. "+
+			"To move it, first release it there with the annotation %s: \"true\", or it is deleted", name, keepAnnotation)
 	}
 	adopting := o.live != nil && name != p.app.name && o.live.GetUID() != o.history.uid
 	if adopting && p.order.Adopt != v1alpha1.AdoptIfSame && p.order.Adopt != v1alpha1.AdoptAlways {

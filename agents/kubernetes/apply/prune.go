@@ -105,7 +105,8 @@ func (p *pass) discard(o *object) error {
 		return nil
 	case handsOff(o.live):
 		return waiting("has the annotation %s; remove that, or delete the object", application.HandsOff)
-	case o.is(kindCRD, "PersistentVolumeClaim", "PersistentVolume"), p.order.Remove && p.order.Deletion == v1alpha1.DeletionOrphan && o.role == roleRun:
+	case o.is(kindCRD, "PersistentVolumeClaim", "PersistentVolume"), p.order.Remove && p.order.Deletion == v1alpha1.DeletionOrphan && o.role == roleRun,
+		annotation(o.live, keepAnnotation) == "true" && o.role == roleRun:
 		return p.patchMetadata(o, map[string]any{
 			"labels": map[string]any{application.NameLabel: nil}, "annotations": map[string]any{stampAnnotation: name + "/" + orphaned},
 		})

@@ -18,13 +18,16 @@ const (
 	stampAnnotation, orphaned = "pentad.dev/applied", "orphaned"
 	// adoptedAnnotation has the additions that a workload had when it was adopted.
 	adoptedAnnotation = "pentad.dev/adopted"
+	// keepAnnotation is "true" on an object that is orphaned instead of deleted.
+	keepAnnotation = "pentad.dev/keep"
 	// drainSeconds is how long a pod keeps serving after its deletion, so that callers in other regions learn of it.
 	drainSeconds = 5
 )
 
 // additions is what the agent adds to a pod template.
 type additions struct {
-	Template    string `json:"template"` // the hash of the declared template
+	Template    string `json:"template"` // the hashes of the declared template and its ConfigMaps
+	Config      string `json:"config,omitempty"`
 	Wait        bool   `json:"wait,omitempty"`
 	Application string `json:"application,omitempty"`
 }
@@ -75,9 +78,11 @@ func (o *object) prepare(app string, partition int32, adopting bool) {
 	set(o.wanted, app+"/"+hash(o.wanted.Object), "metadata", "annotations", stampAnnotation)
 }
 
-// extendTemplate adds the track's labels and the preStop wait. A template that was adopted stays as it was, also after a rollback to it.
+// extendTemplate adds the track's labels, the hash of the ConfigMaps and the preStop wait.
+// A template that was adopted stays as it was, also after a rollback to it.
 func (o *object) extendTemplate(app string, adopting bool) {
-	add := additions{Template: o.templateHash(), Wait: true, Application: app}
+	add := additions{Template: o.templateHash() + o.config, Config: o.config, Wait: true, Application: app}
+	config := []string{"spec", "template", "metadata", "annotations", configAnnotation}
 	labels := []string{"spec", "template", "metadata", "labels"}
 	containers := []string{"spec", "template", "spec", "containers"}
 	seconds := min(drainSeconds, number(o.wanted, 30, "spec", "template", "spec", "terminationGracePeriodSeconds")/2)
@@ -85,7 +90,7 @@ func (o *object) extendTemplate(app string, adopting bool) {
 	var adopted additions
 	_ = json.Unmarshal([]byte(annotation(o.live, adoptedAnnotation)), &adopted) // most objects have none
 	if adopting {
-		adopted = additions{Template: add.Template, Application: text(o.live, append(labels, application.NameLabel)...)}
+		adopted = additions{Template: add.Template, Config: text(o.live, config...), Application: text(o.live, append(labels, application.NameLabel)...)}
 		adopted.Wait = annotation(o.live, stampAnnotation) != "" && !slices.ContainsFunc(items(o.live, containers...), lacksPreStop)
 	}
 	if adopted.Template != "" {
@@ -96,6 +101,9 @@ func (o *object) extendTemplate(app string, adopting bool) {
 		add = adopted
 	}
 
+	if add.Config != "" {
+		set(o.wanted, add.Config, config...)
+	}
 	if o.is(kindDeployment) && field(o.wanted, "spec", "selector") != nil && (o.live == nil || tracked(o.live)) { // a selector is immutable
 		track := application.Stable
 		if o.role == roleCanary {

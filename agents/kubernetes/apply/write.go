@@ -116,7 +116,9 @@ func (p *pass) send(o *object, dryRun []string) (*unstructured.Unstructured, err
 	if o.is("Namespace") {
 		options.FieldManager, options.Force = manager+"/"+p.app.name, false
 	}
-	return p.client(o).Apply(p.as(o.namespace), o.name, o.request(), options)
+	body := o.request()
+	p.adjustStrategy(o, body)
+	return p.client(o).Apply(p.as(o.namespace), o.name, body, options)
 }
 
 // converge corrects drift, and applies the changes in their order if the dry run has passed. It stops at the first object that must wait.
@@ -174,6 +176,9 @@ func (p *pass) write(o *object) error {
 		if err := p.inheritFields(o); err != nil {
 			return err
 		}
+	}
+	if err := p.switchStrategy(o); err != nil {
+		return err
 	}
 	result, err := p.send(o, nil)
 	if err != nil {

@@ -156,7 +156,8 @@ func takenResources(view intent.View, app, was *v1alpha1.Application) (errs fiel
 			for _, cluster := range theirs[other.Name] {
 				if slices.Contains(clusters, cluster) && (!had || !slices.Contains(before, cluster)) {
 					errs = append(errs, field.Invalid(resourcesPath.Index(i), resource.Shown(), fmt.Sprintf(
-						"in cluster %s it belongs to Application %q: remove it from one of the two, or place them in different clusters", cluster, other.Name)))
+						"in cluster %s it belongs to Application %q: remove it from one of the two, or place them in different clusters. "+
+							`To move it, first release it there with the annotation pentad.dev/keep: "true", or it is deleted`, cluster, other.Name)))
 					break
 				}
 			}

@@ -77,7 +77,7 @@ func (c *copier) deployment(original, autoscaler *unstructured.Unstructured) {
 		_ = unstructured.SetNestedField(d.Object, max(1, least), "spec", "replicas")
 	}
 	for _, pod := range PodSpecs(d) {
-		for _, reference := range configMapReferences(pod) {
+		for _, reference := range ConfigMapReferences(pod) {
 			if named := c.declared[fmt.Sprintf("ConfigMap/%s/%v", d.GetNamespace(), reference["name"])]; named != nil {
 				reference["name"] = c.copyOf(named).GetName()
 			}
@@ -106,8 +106,8 @@ func (c *copier) copyOf(original *unstructured.Unstructured) *unstructured.Unstr
 	return o
 }
 
-// configMapReferences returns the parts of a pod's spec whose field name is the name of a ConfigMap.
-func configMapReferences(pod map[string]any) []map[string]any {
+// ConfigMapReferences returns the parts of a pod's spec whose field name is the name of a ConfigMap.
+func ConfigMapReferences(pod map[string]any) []map[string]any {
 	return slices.Concat(
 		mapsAt(pod, "volumes", "configMap"), mapsAt(pod, "volumes", "projected", "sources", "configMap"),
 		mapsAt(pod, "containers", "envFrom", "configMapRef"), mapsAt(pod, "containers", "env", "valueFrom", "configMapKeyRef"),

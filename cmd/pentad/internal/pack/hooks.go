@@ -62,8 +62,8 @@ func differences(object *unstructured.Unstructured) (found []string) {
 		{"argocd.argoproj.io/sync-options", "Delete=false"},
 		{"kustomize.toolkit.fluxcd.io/prune", "disabled"},
 	} {
-		if strings.Contains(annotation(object, keep.key), keep.value) {
-			found = append(found, fmt.Sprintf("%s: %s has no effect: to keep the object, give it an Application of its own with deletion: Orphan", keep.key, keep.value))
+		if strings.Contains(annotation(object, keep.key), keep.value) && annotation(object, "pentad.dev/keep") != "true" {
+			found = append(found, fmt.Sprintf("%s: %s has no effect: to keep the object, give it the annotation pentad.dev/keep: \"true\"", keep.key, keep.value))
 		}
 	}
 	return found
