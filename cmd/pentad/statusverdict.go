@@ -63,8 +63,22 @@ func writeVerdict(out io.Writer, pages []page) {
 	}
 	if len(clusters) > 0 {
 		writeStoresVerdict(out, pages)
+		writeApplicationsVerdict(out, pages)
 		fmt.Fprintln(out)
 	}
+}
+
+// writeApplicationsVerdict names the Applications that are stalled, or not ready after their rollout.
+func writeApplicationsVerdict(out io.Writer, pages []page) {
+	knows := bestInformed(pages)
+	if knows == nil || len(knows.Applications) == 0 {
+		return
+	}
+	var all []string
+	for _, a := range knows.Applications {
+		all = append(all, a.Name+" ("+a.Reason+")")
+	}
+	plain.Line(out, "applications: %d NOT READY: %s: see pentad app list", len(all), plain.Few(all, shownLeft))
 }
 
 // judge returns the verdict for one cluster, from its servers that answered.

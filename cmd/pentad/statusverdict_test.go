@@ -80,3 +80,13 @@ func TestStatusSaysFirstWhetherWritesGoOn(t *testing.T) {
 		t.Errorf("of nobody: %q", out.String())
 	}
 }
+
+func TestStatusNamesBrokenApplications(t *testing.T) {
+	var out strings.Builder
+	writeVerdict(&out, []page{seen("a", "leader", "a", func(s *server.Status) {
+		s.Applications = []server.ApplicationProblem{{Name: "orders", Reason: "Degraded"}}
+	})})
+	if want := "applications: 1 NOT READY: orders (Degraded): see pentad app list\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("%q lacks %q", out.String(), want)
+	}
+}

@@ -60,6 +60,8 @@ type Status struct {
 	Drains []DrainStatus `json:"drains,omitempty"`
 	// Shifts lists the traffic shifts that are approved and have not ended.
 	Shifts []ShiftStatus `json:"shifts,omitempty"`
+	// Applications lists those that are Stalled, or not Ready after their rollout.
+	Applications []ApplicationProblem `json:"applications,omitempty"`
 	// Stores sums up the Stores that have keepers.
 	Stores []StoreStatus `json:"stores,omitempty"`
 	// Peers are the connections to the other servers.
@@ -81,7 +83,8 @@ func (s *Core) status() Status {
 		BelowLevel: s.belowLevel(), Paused: paused, Differ: s.replicasDiffer(), Serving: s.serving(),
 		Waits: waits, Cluster: s.node.Folder().Cluster, Level: s.machine.Level(), Knows: s.machine.Knows(), Members: s.seen(),
 		Name: s.config.Name, Place: s.config.Place, Version: process.Version(), Raft: s.node.Status(),
-		Held: s.held(), Outages: s.outages(s.machine.View().Lookup()),
+		Applications: applicationProblems(v1alpha1.List[*v1alpha1.Application](s.machine.View().Lookup())),
+		Held:         s.held(), Outages: s.outages(s.machine.View().Lookup()),
 		Reconciling: s.machine.View().Ownership().Reconciling(), Revision: s.machine.Revision(),
 		Feeds: s.feeds.Report(), Peers: s.follower.Status(),
 		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(), Stores: s.storeStatuses(),

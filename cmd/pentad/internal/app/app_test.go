@@ -17,6 +17,14 @@ import (
 
 const orders = "Deployment.apps/shop/orders"
 
+func TestTheListSaysWhatBrokeAfterTheRollout(t *testing.T) {
+	a := answers.Application{Name: "orders", Phase: "RolledOut", Message: "CrashLoopBackOff", Clusters: []answers.ApplicationCluster{{State: "Progressing"}}}
+	var got strings.Builder
+	if err := writeList(&got, &answers.Applications{Applications: []answers.Application{a}}); err != nil || !strings.Contains(got.String(), a.Message) {
+		t.Errorf("got %v and\n%s\nwant the message", err, got.String())
+	}
+}
+
 func TestOldNumbersAreNotShownAsCurrent(t *testing.T) {
 	full := answers.ApplicationWorkload{Name: orders, Ready: 4, Wanted: 4}
 	a := answers.Application{Name: "orders", Phase: "RollingOut", Message: "step 1", Release: 3, LastGood: 2, Clusters: []answers.ApplicationCluster{

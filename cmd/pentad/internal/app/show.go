@@ -59,7 +59,7 @@ func writeList(out io.Writer, all *answers.Applications) (err error) {
 			}
 		}
 		rows = append(rows, append([]string{a.Name, a.Phase, number(a.Release), fmt.Sprintf("%d/%d", good, len(a.Clusters))}, cells...))
-		if a.Phase != string(v1alpha1.ApplicationRolledOut) {
+		if a.Phase != string(v1alpha1.ApplicationRolledOut) || good < len(a.Clusters) {
 			notes = append(notes, a.Name+": "+a.Message)
 		}
 	}
