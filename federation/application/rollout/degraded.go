@@ -46,7 +46,7 @@ func (r *run) degradation(allReady bool) (text string) {
 		}
 		r.watch.lapses[m.has.Cluster] = l
 		if text == "" && l.last.Sub(l.began) >= r.deadline() {
-			text = fmt.Sprintf("%s hasn't been ready for a whole minute in the last %s: %s", m.has.Cluster, r.deadline(), l.why)
+			text = fmt.Sprintf("%s hasn't stayed ready in the last %s: %s", m.has.Cluster, r.deadline(), l.why)
 		}
 	}
 	return text

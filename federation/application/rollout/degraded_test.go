@@ -14,7 +14,7 @@ func (e *estate) spend(ticks int, cluster string, dead bool) *estate {
 }
 
 func TestACrashLoopAfterTheRolloutNeedsAPerson(t *testing.T) {
-	const why = "a hasn't been ready for a whole minute"
+	const why = "a hasn't stayed ready"
 	e := running(t, "ab")
 	e.spend(4, "a", true).says(Reconciling, "Progressing").spend(1, "a", false).says("Ready", "")
 	e.spend(4, "a", true).says(Stalled, why).spend(2, "a", false).says(Stalled, why).is("RolledOut", "v1 v1")
