@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// workers is the number of applications that make requests at once. One that has waited for slowRequest no longer counts.
-	workers     = 16
-	slowRequest = time.Second
+	// workers is the number of applications that make requests at once. One whose request hangs no longer counts.
+	workers = 16
 	// An application that waits for something without a watch looks again after a pause in this range.
 	firstRetry, longestRetry = 500 * time.Millisecond, 15 * time.Second
 	probeEvery, probeTimeout = 2 * time.Second, 10 * time.Second
@@ -59,6 +58,7 @@ type Applier struct {
 	watches *watches
 	slots   chan struct{}
 	added   signal
+	pace    pace
 
 	mu        sync.Mutex
 	apps      map[string]*app
@@ -215,9 +215,11 @@ func (a *Applier) publish(app *app, reports map[string]application.Report) {
 // probe marks all reports unknown while the API server doesn't answer. A frozen server leaves watches open, so they can't tell.
 func (a *Applier) probe(ctx context.Context) {
 	for backoff.Sleep(ctx, probeEvery) {
-		outage := ""
+		outage, began := "", time.Now()
 		if err := a.cluster.ping(ctx); err != nil {
 			outage = short("the agent can't read from the cluster's API server: " + err.Error())
+		} else {
+			a.pace.observe(time.Since(began))
 		}
 		a.mu.Lock()
 		if ctx.Err() == nil && (outage == "") != (a.outage == "") {

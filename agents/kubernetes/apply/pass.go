@@ -48,7 +48,8 @@ func (a *Applier) pass(ctx context.Context, app *app) (map[string]application.Re
 	defer cancel()
 	free := sync.OnceFunc(func() { <-a.slots })
 	defer free()
-	p := &pass{Applier: a, ctx: ctx, app: app, slow: time.AfterFunc(slowRequest, free), releases: map[string]*release{}, interests: map[interest]bool{}}
+	p := &pass{Applier: a, ctx: ctx, app: app, releases: map[string]*release{}, interests: map[interest]bool{}}
+	p.slow = time.AfterFunc(a.pace.hangsAfter(), free)
 	defer p.slow.Stop()
 	defer a.watches.keep(app, p.interests)
 
@@ -160,7 +161,7 @@ func (p *pass) render(v v1alpha1.Variant) (*release, error) {
 
 // as returns the context for one request by a namespace's deployer.
 func (p *pass) as(namespace string) context.Context {
-	p.slow.Reset(slowRequest)
+	p.slow.Reset(p.pace.hangsAfter())
 	return p.cluster.asDeployer(p.ctx, namespace)
 }
 

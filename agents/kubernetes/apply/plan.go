@@ -139,7 +139,8 @@ func (p *pass) findAutoscaler(o *object, declared map[string]*unstructured.Unstr
 		return nil
 	}
 	w, _, err := p.read(scope{resource: autoscalers}, o.place)
-	found := manifest.Autoscalers(w.list(o.namespace))[o.id]
+	named := func(a *unstructured.Unstructured) bool { return text(a, "spec", "scaleTargetRef", "name") == o.name }
+	found := manifest.Autoscalers(w.list(o.namespace, named))[o.id]
 	if name, _ := owner(found); name != p.app.name {
 		o.autoscaler, o.external = found, true
 	}

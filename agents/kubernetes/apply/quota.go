@@ -25,7 +25,7 @@ func (p *pass) checkQuotas(objects []*object) {
 			workloads[0].err = err
 			continue
 		}
-		for _, quota := range w.list(namespace) {
+		for _, quota := range w.list(namespace, nil) {
 			checkQuota(typed[corev1.ResourceQuota](quota.Object), workloads)
 			for _, o := range workloads {
 				if o.err == nil {

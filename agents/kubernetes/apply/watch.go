@@ -1,8 +1,8 @@
 package apply
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	kjson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	apiwatch "k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
@@ -54,8 +55,25 @@ type watch struct {
 	mu      *sync.Mutex
 	err     error
 	version string
-	objects map[string]map[string]*unstructured.Unstructured // by namespace and name; never changed in place
+	objects map[string]map[string]cached // by namespace and name
 	readers map[place]map[*app]bool
+}
+
+// cached is an object in a watch. It has either JSON or a decoded object, which is never changed.
+type cached struct {
+	version string
+	json    []byte
+	decoded *unstructured.Unstructured
+}
+
+// object returns nil for the zero value.
+func (c cached) object() *unstructured.Unstructured {
+	if c.json == nil {
+		return c.decoded
+	}
+	object := &unstructured.Unstructured{}
+	_ = kjson.Unmarshal(c.json, &object.Object) // store has encoded it
+	return object
 }
 
 // start begins a watch. The caller holds mu, or is the only user.
@@ -66,7 +84,7 @@ func (s *watches) start(of scope, found func(name string)) {
 	}
 	w := &watch{
 		scope: of, stop: stop, tried: make(chan struct{}), found: found, mu: &s.mu,
-		objects: map[string]map[string]*unstructured.Unstructured{}, readers: map[place]map[*app]bool{},
+		objects: map[string]map[string]cached{}, readers: map[place]map[*app]bool{},
 	}
 	s.all[of] = w
 	s.group.Go(func() {
@@ -160,9 +178,9 @@ func (w *watch) observe(event apiwatch.EventType, object *unstructured.Unstructu
 	defer w.mu.Unlock()
 	w.version = object.GetResourceVersion()
 	at := place{object.GetNamespace(), object.GetName()}
-	old := w.objects[at.namespace][at.name]
+	old, exists := w.objects[at.namespace][at.name]
 	switch {
-	case event == apiwatch.Bookmark, old != nil && !newer(w.version, old.GetResourceVersion()):
+	case event == apiwatch.Bookmark, exists && !newer(w.version, old.version):
 		return
 	case event == apiwatch.Deleted:
 		delete(w.objects[at.namespace], at.name)
@@ -190,9 +208,15 @@ func newer(a, b string) bool {
 func (w *watch) store(object *unstructured.Unstructured) {
 	namespace := object.GetNamespace()
 	if w.objects[namespace] == nil {
-		w.objects[namespace] = map[string]*unstructured.Unstructured{}
+		w.objects[namespace] = map[string]cached{}
 	}
-	w.objects[namespace][object.GetName()] = object
+	entry := cached{version: object.GetResourceVersion()}
+	if w.selector == "" { // passes of many applications read it
+		entry.decoded = object
+	} else {
+		entry.json, _ = kjson.Marshal(object.Object) // all values come from JSON
+	}
+	w.objects[namespace][object.GetName()] = entry
 	if w.found != nil {
 		w.found(object.GetName())
 	}
@@ -228,16 +252,20 @@ func (w *watch) get(ctx context.Context, at place) (*unstructured.Unstructured, 
 		return nil, ctx.Err()
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.objects[at.namespace][at.name], w.err
+	entry, err := w.objects[at.namespace][at.name], w.err
+	w.mu.Unlock()
+	return entry.object(), err
 }
 
-// list returns the objects of a namespace, sorted by name.
-func (w *watch) list(namespace string) (objects []*unstructured.Unstructured) {
+// list returns the objects of a namespace, sorted by name. keep selects them, unless it is nil.
+func (w *watch) list(namespace string, keep func(*unstructured.Unstructured) bool) (objects []*unstructured.Unstructured) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(w.objects[namespace])) {
-		objects = append(objects, w.objects[namespace][name])
+	for _, entry := range w.objects[namespace] {
+		if object := entry.object(); keep == nil || keep(object) {
+			objects = append(objects, object)
+		}
 	}
+	slices.SortFunc(objects, func(a, b *unstructured.Unstructured) int { return cmp.Compare(a.GetName(), b.GetName()) })
 	return objects
 }
