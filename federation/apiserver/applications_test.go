@@ -127,6 +127,18 @@ func TestAnApplicationHasOneMiBBesideItsStatus(t *testing.T) {
 	apply(strings.Repeat("y", 1<<20-600)).mustPass(t)
 }
 
+func TestALargeClientSideApplyIsRefusedWithTheRemedy(t *testing.T) {
+	t.Parallel()
+	_, s := withClusters(t)
+	k := newKubectl(t, s, s)
+	k.write("big", applicationYAML("big", "resources: [{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {a: "+strings.Repeat("x", 256<<10)+"}}]"))
+	k.write("small", applicationYAML("big", ordersResources))
+	k.run("apply -f big", 1, "kubectl apply --server-side")
+	k.run("apply -f small", 0, "created")
+	k.run("apply -f big", 1, "kubectl apply --server-side")
+	k.run("apply --server-side -f big", 0)
+}
+
 func TestARefusedSecretIsInNoAnswerAndNoLog(t *testing.T) {
 	t.Parallel()
 	e, s := withClusters(t)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -45,6 +47,16 @@ func applicationRefusals(view intent.View, object, old v1alpha1.Object) field.Er
 		return errs
 	}
 	return slices.Concat(unknownNames(lookup, &app.Spec, &was.Spec), unfitContent(lookup, &app.Spec, content), takenResources(view, app, was))
+}
+
+// appliedByClient adds the remedy to Kubernetes' error about the size of annotations.
+func appliedByClient(object v1alpha1.Object) field.ErrorList {
+	annotations := object.GetAnnotations()
+	if annotations[corev1.LastAppliedConfigAnnotation] == "" || validation.ValidateAnnotationsSize(annotations) == nil {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(corev1.LastAppliedConfigAnnotation),
+		"kubectl's copy of the object doesn't fit in the annotations: use `kubectl apply --server-side`")}
 }
 
 // placed returns the clusters that a spec selects.

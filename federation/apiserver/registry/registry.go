@@ -186,7 +186,7 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	if len(unfit)+len(invalid) == 0 {
 		unfit = append(r.sizeRefusals(object, old, view.Lookup()), applicationRefusals(view, object, old)...)
 	}
-	errs = append(errs, unfit...)
+	errs = slices.Concat(errs, unfit, appliedByClient(object))
 	if !r.planted.AnyPermit.Active() {
 		errs = append(errs, r.permits.refusals(object, old)...)
 	}
