@@ -66,10 +66,18 @@ func (e *entry) setConditions(s *intentpb.SetConditions) field.ErrorList {
 	return nil
 }
 
-// copied returns a copy of an object whose decoded form may be changed.
+// copied returns a copy of an object whose decoded form may be changed, except for the spec of an Application or a Release.
+// Those are large, so all versions in the history share them.
 func copied(stored *Object) *Object {
 	next := *stored
-	next.decoded = stored.decoded.DeepCopyObject().(v1alpha1.Object)
+	switch o := stored.decoded.(type) {
+	case *v1alpha1.Application:
+		next.decoded = &v1alpha1.Application{TypeMeta: o.TypeMeta, ObjectMeta: *o.ObjectMeta.DeepCopy(), Spec: o.Spec, Status: *o.Status.DeepCopy()}
+	case *v1alpha1.Release:
+		next.decoded = &v1alpha1.Release{TypeMeta: o.TypeMeta, ObjectMeta: *o.ObjectMeta.DeepCopy(), Spec: o.Spec, Status: *o.Status.DeepCopy()}
+	default:
+		next.decoded = o.DeepCopyObject().(v1alpha1.Object)
+	}
 	return &next
 }
 

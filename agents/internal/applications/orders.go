@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
 	"pentad.dev/pentad/federation/feed"
 )
 
@@ -73,11 +74,8 @@ func (p page) after(b feed.Batch, cluster string, log *slog.Logger) page {
 }
 
 func (p page) encode() []byte {
-	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
-	_ = json.NewEncoder(w).Encode(p) // it has only strings and numbers
-	_ = w.Close()
-	return out.Bytes()
+	text, _ := json.Marshal(p) // it has only strings and numbers
+	return manifest.Compress(text)
 }
 
 func decodePage(value []byte) (p page, err error) {

@@ -12,6 +12,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -76,10 +77,18 @@ func digestOf(text []byte) string {
 }
 
 // Encode returns the Release's spec.content. Compare digests, not these bytes: compression may differ between versions of Go.
-func (c Content) Encode() []byte {
+func (c Content) Encode() []byte { return Compress(c.canonical()) }
+
+// compressors has unused writers. A new one allocates about a megabyte.
+var compressors = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
+
+// Compress returns text in the gzip format.
+func Compress(text []byte) []byte {
 	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
-	_, _ = w.Write(c.canonical()) // a Buffer returns no errors
+	w := compressors.Get().(*gzip.Writer)
+	defer compressors.Put(w)
+	w.Reset(&out)
+	_, _ = w.Write(text) // a Buffer returns no errors
 	_ = w.Close()
 	return out.Bytes()
 }

@@ -22,6 +22,8 @@ const (
 	// Silence and time cause no event, so the leader looks again after busyInterval during a rollout, and otherwise after idleInterval.
 	busyInterval = time.Second
 	idleInterval = 5 * time.Second
+	// Those times are rounded down to a tick, so that many applications share one wake-up.
+	tick = 250 * time.Millisecond
 	// Conditions are written when they have differed for conditionDelay. A new message alone is written at most once in messageInterval.
 	conditionDelay  = 2 * time.Second
 	messageInterval = 30 * time.Second
@@ -72,6 +74,7 @@ type reconciler struct {
 	checker *checker
 	watch   rollout.Watch
 	library library
+	decoded []*decodedReport
 	// seen is what the division knew of each cluster at the time looked.
 	seen   map[string]placement.Seen
 	looked time.Time
@@ -115,6 +118,7 @@ func (c *reconciler) reconcile(_ context.Context, r request) (contract.Result, e
 	if next.Rollout != nil || next.Phase == v1alpha1.ApplicationRollingBack || !c.differs.IsZero() {
 		result.RequeueAfter = busyInterval
 	}
+	result.RequeueAfter -= r.Now.Sub(r.Now.Truncate(tick))
 	if plan.Next.After(r.Now) {
 		result.RequeueAfter = min(result.RequeueAfter, plan.Next.Sub(r.Now))
 	}

@@ -1,6 +1,7 @@
 package application
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/application/rollout"
+	"pentad.dev/pentad/federation/model"
 )
 
 // observe returns the input of the state machine, and the placement of the spec's content.
@@ -32,9 +34,11 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 			names = append(names, a.Cluster)
 		}
 	}
+	before := c.decoded
+	c.decoded = nil
 	for _, name := range names {
 		cluster := rollout.Cluster{Heard: heard(name), Silent: silent(name)}
-		if report, ok := application.ReportOf(c.env.Feeds, name, o.Name); ok {
+		if report, ok := c.reportOf(name, o.Name, before); ok {
 			cluster.Report, reports[name] = &report, report
 		}
 		world.Clusters[name], releases.seen[name] = cluster, seenOf(cluster, c.seen[name], r.Now.Sub(c.looked))
@@ -51,6 +55,35 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 		world.Clusters[name] = cluster
 	}
 	return world, plan
+}
+
+// decodedReport is a record and its report. Both are shared, and never changed.
+type decodedReport struct {
+	value  []byte
+	report application.Report
+}
+
+// reportOf is like application.ReportOf, but doesn't decode a record again that the last look had.
+func (c *reconciler) reportOf(cluster, name string, before []*decodedReport) (application.Report, bool) {
+	log, ok := c.env.Feeds.Get(model.ReportsFeed(cluster))
+	if !ok {
+		return application.Report{}, false
+	}
+	record, ok := log.Get(application.KindReport, name)
+	if !ok {
+		return application.Report{}, false
+	}
+	for _, known := range before {
+		if bytes.Equal(known.value, record.Value) {
+			c.decoded = append(c.decoded, known)
+			return known.report, true
+		}
+	}
+	report, err := application.DecodeReport(name, record.Value)
+	if err == nil {
+		c.decoded = append(c.decoded, &decodedReport{record.Value, report})
+	}
+	return report, err == nil
 }
 
 // seenOf returns what the division may know of a cluster. before is the result of the last look, which is elapsed ago.
