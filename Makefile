@@ -10,7 +10,7 @@ DATA    ?= data
 TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo drill-sale drill-stores dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-registries e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo drill-sale drill-stores dev idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-dataplanes e2e-registries e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-applications bench-etcd fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated check-api verify e2e-tutorials clean check-go
 
 help: ## show this list
@@ -96,6 +96,10 @@ bench-dns: check-go ## compare answers a second and their latency with CoreDNS (
 	@[ -n "$(COREDNS)" ] || tools/e2e-deps.sh
 	@COREDNS="$(or $(COREDNS),$${PENTAD_E2E_DEPS:-$${XDG_CACHE_HOME:-$$HOME/.cache}/pentad/e2e}/programs/coredns)" \
 		$(GO) test -vet=off -run '^$$' -bench BesideCoreDNS -benchtime 8x ./agents/dns
+
+bench-applications: build e2e-deps ## compare Applications with plain client-go (APPLICATIONS=100,1000 CLUSTERS=5 SERVERS=3 CHANGES=200; PROFILES=directory)
+	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -tags e2e -vet=off -v -run '^$$' -bench Applications -benchtime 1x -timeout 60m ./e2e-multicluster/clusters \
+		$(APPLICATIONS:%=-applications %) $(CLUSTERS:%=-clusters %) $(SERVERS:%=-servers %) $(CHANGES:%=-changes %) -profiles '$(abspath $(PROFILES))'
 
 BENCHFLAGS ?=
 bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, built from its module (BENCHFLAGS=-h lists flags)

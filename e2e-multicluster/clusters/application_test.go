@@ -169,7 +169,7 @@ func (d *deploying) until(name, what string, is func(*v1alpha1.ApplicationStatus
 	return status
 }
 
-// explainFailure logs each Application and the end of each agent's log if the test has failed.
+// explainFailure logs the first Applications and the end of each agent's log if the test has failed.
 func (d *deploying) explainFailure() {
 	if !d.Failed() {
 		return
@@ -177,7 +177,7 @@ func (d *deploying) explainFailure() {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if apps, err := d.api.Applications().List(ctx, metav1.ListOptions{}); err == nil {
-		for _, app := range apps.Items {
+		for _, app := range apps.Items[:min(len(apps.Items), 20)] {
 			out, _ := d.tryPentad("", "app show "+app.Name)
 			d.Logf("pentad app show %s\n%s", app.Name, out)
 		}
