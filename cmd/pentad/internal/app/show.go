@@ -13,7 +13,6 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
-	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 )
 
@@ -59,7 +58,7 @@ func writeList(out io.Writer, all *answers.Applications) (err error) {
 			}
 		}
 		rows = append(rows, append([]string{a.Name, a.Phase, number(a.Release), fmt.Sprintf("%d/%d", good, len(a.Clusters))}, cells...))
-		if a.Phase != string(v1alpha1.ApplicationRolledOut) || good < len(a.Clusters) {
+		if a.Message != "" {
 			notes = append(notes, a.Name+": "+a.Message)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
@@ -19,11 +21,7 @@ func explainer(env contract.Env) contract.Controller[*v1alpha1.Application] {
 		List: func(v contract.View, about answers.About) any {
 			all, heard := answers.Applications{About: about, Applications: []answers.Application{}}, env.Heard()
 			for o := range v1alpha1.List[*v1alpha1.Application](v.Lookup()) {
-				one := explain(env, v.Lookup(), heard, o)
-				for i := range one.Clusters {
-					one.Clusters[i].Workloads, one.Clusters[i].Problems = nil, nil
-				}
-				all.Applications = append(all.Applications, one)
+				all.Applications = append(all.Applications, abridge(explain(env, v.Lookup(), heard, o), &o.Status))
 			}
 			for r := range v1alpha1.List[*v1alpha1.Removal](v.Lookup()) {
 				all.Removals = append(all.Removals, fmt.Sprintf("%s was deleted: %s", r.Spec.Application, r.Status.Message))
@@ -31,6 +29,17 @@ func explainer(env contract.Env) contract.Controller[*v1alpha1.Application] {
 			return all
 		},
 	}
+}
+
+// abridge makes an answer an entry of the list. Only an application that isn't Ready keeps its message.
+func abridge(a answers.Application, s *v1alpha1.ApplicationStatus) answers.Application {
+	for i := range a.Clusters {
+		a.Clusters[i].Workloads, a.Clusters[i].Problems = nil, nil
+	}
+	if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionReady) {
+		a.Message = ""
+	}
+	return a
 }
 
 func explain(env contract.Env, lookup v1alpha1.Lookup, heard func(string) bool, o *v1alpha1.Application) answers.Application {

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 )
@@ -35,6 +38,15 @@ func TestAClusterIsShownAsReadyOnlyOnACurrentReport(t *testing.T) {
 		row := explainCluster(order, r, c.heard)
 		if got := fmt.Sprintf("%s %d %d/%d %v", row.State, row.Release, row.Ready, row.Wanted, row.Problems); !strings.HasPrefix(got, c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
+
+func TestTheListSaysWhyARolledOutApplicationIsNotReady(t *testing.T) {
+	for ready, want := range map[metav1.ConditionStatus]string{"False": "confirm", "Unknown": "confirm", "True": ""} {
+		s := &v1alpha1.ApplicationStatus{Phase: v1alpha1.ApplicationRolledOut, Conditions: []metav1.Condition{{Type: "Ready", Status: ready}}}
+		if got := abridge(answers.Application{Message: "confirm"}, s).Message; got != want {
+			t.Errorf("Ready is %s: got the message %q, want %q", ready, got, want)
 		}
 	}
 }
