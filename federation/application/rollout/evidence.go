@@ -81,6 +81,8 @@ func (r *run) lagOf(m *member) lag {
 		return lag{}
 	case a.Pull && (a.Next != nil || r.status.Rollout == nil) && !ready(e.Pull, cmp.Or(a.Next, a.Run)):
 		return explain("image pull", e.Pull, cmp.Or(a.Next, a.Run), pending, blocked)
+	case g.canary && releaseOf(a.Canary) == r.status.Release && !ready(e.Canary, a.Canary):
+		return explain("canary", e.Canary, a.Canary, unready, broken)
 	case a.Canary != nil && r.watch.inForce.IsZero():
 		return lag{pending, "not all relays have confirmed the weights: see pentad status"}
 	case a.Canary != nil && (!g.canary || a.Canary.ReleaseRef != r.status.Release):
@@ -91,8 +93,6 @@ func (r *run) lagOf(m *member) lag {
 		return lag{}
 	case g.canary && a.Canary == nil:
 		return lag{pending, "traffic stages need a relay, and none reports"}
-	case g.canary && !ready(e.Canary, a.Canary):
-		return explain("canary", e.Canary, a.Canary, unready, broken)
 	case g.canary && g.run != r.status.Release: // the old release's health says nothing about the new one
 		return lag{}
 	case a.Run == nil:

@@ -132,6 +132,13 @@ func TestTrafficStagesThatCannotRunAreNamed(t *testing.T) {
 	e.declare("v2").settle().is("Paused", "v1").says(Stalled, "need a relay")
 }
 
+func TestLateRelaysDoNotHideACanaryThatIsNotReady(t *testing.T) {
+	e := running(t, "a", step{In: in("a"), Traffic: []int32{50}}).declare(crashing)
+	e.until(func() bool { return e.has("a").Canary != nil })
+	e.noRelay = true
+	e.settle().says(Stalled, "not ready within 1m0s: a: canary")
+}
+
 func TestDecisionsOfOperators(t *testing.T) {
 	e := running(t, "ab", step{In: in("a")}, step{In: in("b"), Approval: true})
 	for _, action := range []string{"approve", "pause", "resume", "rollback", "retry", "confirm"} {

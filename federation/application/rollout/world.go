@@ -118,7 +118,7 @@ func (w *Watch) members(app *v1alpha1.Application, world World) []*member {
 		case !m.Heard:
 			m.doubt = "the cluster is silent"
 		case report == nil:
-			m.doubt = "no report yet: its agent needs kubernetes.deploy: true"
+			m.doubt = "no report yet; if none comes, check that its agent has kubernetes.deploy: true"
 		case report.Unknown != "":
 			m.doubt = report.Unknown
 		case report.UID != string(app.UID) || report.Order == "" || report.Order != w.hashes[name]:

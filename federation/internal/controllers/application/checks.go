@@ -135,7 +135,8 @@ func (c *checker) judgeCalls(check v1alpha1.ShiftCheck, s subject) shift.Verdict
 		}
 	}
 	if len(all) == 0 {
-		return noEvidence("no Envoy or gRPC library has reported a call to the new release yet: see `pentad service show %s`", s.services[0])
+		return noEvidence("no call to the new release has been counted yet: reports of Envoy and gRPC libraries count from %s into the soak; "+
+			"see `pentad service show %s`", reportLag, s.services[0])
 	}
 	return shift.Worst(all...)
 }
