@@ -37,7 +37,7 @@ func deploy(t testing.TB, servers int, places ...process.Place) *deploying {
 	for _, p := range places {
 		specs = append(specs, kube.Spec{Name: p.Center, Region: p.Region, Zone: p.Center})
 	}
-	w := &world{TB: t, Provider: providers.New(t)}
+	w := &world{TB: t, Provider: providers.New(t), validity: time.Hour}
 	w.clusters = providers.Start(t, w.Provider, specs...)
 	d := &deploying{w.federate(places[:servers]...)}
 	t.Cleanup(d.explainFailure)

@@ -63,7 +63,7 @@ spec:
         image: %[4]s
         command: [/pentad, certs, pod, --cluster, %[5]s, --output, /identity, --keep]
         restartPolicy: Always
-        startupProbe: {exec: {command: [/pentad, certs, show, /identity/tls.crt, /identity/tls.key, /identity/ca.crt]}, periodSeconds: 1}
+        startupProbe: {exec: {command: [/pentad, certs, show, /identity/tls.crt, /identity/tls.key, /identity/ca.crt]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 120}
         volumeMounts:
         - {name: identity, mountPath: /identity}
         - {name: pentad-token, mountPath: /var/run/secrets/pentad}

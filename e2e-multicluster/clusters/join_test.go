@@ -3,6 +3,7 @@
 package clusters
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -43,7 +44,7 @@ func (w *world) federate(places ...process.Place) *federation {
 	w.must(err)
 	f := &federation{world: w}
 	binary := os.Getenv("PENTAD_BINARY")
-	f.Estate, err = estate.New(estate.Config{Binary: binary, Dir: dir, Expected: places, Join: true, SignedValidity: signedValidity})
+	f.Estate, err = estate.New(estate.Config{Binary: binary, Dir: dir, Expected: places, Join: true, SignedValidity: cmp.Or(w.validity, signedValidity)})
 	w.must(err)
 	w.Cleanup(func() {
 		if err := f.Estate.Close(); err != nil {

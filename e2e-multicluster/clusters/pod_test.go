@@ -67,12 +67,15 @@ func runsInPod() bool {
 const drain = 5 * time.Second
 
 // serve answers over HTTP and gRPC with the name of the cluster. /call?url=…&lane=… makes a call from here, and passes on the answer.
+// With the variable ABRUPT it exits at once on SIGTERM, and with BROKEN its gRPC calls fail.
 func serve() error {
 	ending := make(chan os.Signal, 1)
 	signal.Notify(ending, syscall.SIGTERM)
 	go func() {
 		<-ending
-		time.Sleep(drain)
+		if os.Getenv("ABRUPT") == "" {
+			time.Sleep(drain)
+		}
 		os.Exit(0)
 	}()
 	ipv4.Register()
@@ -82,6 +85,9 @@ func serve() error {
 		return err
 	}
 	server := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+		if os.Getenv("BROKEN") != "" {
+			return nil, status.Error(codes.Internal, "this release is broken")
+		}
 		if err := grpc.SetHeader(ctx, metadata.Pairs(answeredBy, cluster)); err != nil {
 			return nil, err
 		}

@@ -57,6 +57,8 @@ type world struct {
 	testing.TB
 	kube.Provider
 	clusters []providers.Cluster
+	// validity replaces signedValidity if it isn't 0.
+	validity time.Duration
 }
 
 // open starts clusters and, in each, the service orders.
