@@ -205,9 +205,13 @@ schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, x-kub
 	r.set("neighbor", application.Order{UID: "a", Assignment: assignment{Run: r.release(namespace("fresh, labels: {c: d}"))}})
 	r.await("neighbor", `"Ready"`)
 	r.wantQuietRestart()
-	r.run(with(widget, "spec:", "color: red, spec:"), with(crd, "properties: {", "properties: {color: {type: string}, "), fresh)
-	r.assign(assignment{Remove: true}, `"removed":true`)
-	r.wantExisting(false, widget)
+	r.run(with(widget, "spec:", "color: red, spec:"), with(crd, "properties: {", "properties: {color: {type: string}, "), fresh, deployment, bound, role)
+	r.patch(widget, `metadata: {finalizers: [example.org/cleanup]}`)
+	r.assign(assignment{Remove: true}, "example.org/cleanup")
+	r.wantExisting(true, deployment, bound, role) // an operator needs them to remove its finalizer
+	r.patch(widget, `metadata: {finalizers: null}`)
+	r.await(r.name, `"removed":true`)
+	r.wantExisting(false, widget, deployment, bound, role)
 	r.awaitField(fresh, "Active", "status", "phase")
 	r.create("test", widget) // the CRD is still there
 }

@@ -68,18 +68,32 @@ func (p *pass) pruneUnused(report *application.Report, objects, pulls []*object)
 	}
 }
 
-// prune discards the selected objects of the inventory in reverse order. It returns those that are still there, each with an error.
-func (p *pass) prune(selected func(*object) bool) (left []*object) {
-	var objects []*object
+// prune discards the selected objects of the inventory, and returns those that it waits for, each with an error.
+// Objects of the application's own CRDs must be gone first: their finalizers need its operator, with its accounts and webhooks.
+func (p *pass) prune(selected func(*object) bool) []*object {
+	var custom, others []*object
 	for _, id := range slices.Sorted(maps.Keys(p.inventory.Objects)) {
 		e := p.inventory.Objects[id]
 		kind, rest, _ := strings.Cut(id, "/")
 		o := &object{id: id, role: e.Role, resource: schema.GroupVersionResource{Group: schema.ParseGroupKind(kind).Group, Version: e.Version, Resource: e.Resource}}
 		o.namespace, o.name, _ = strings.Cut(rest, "/")
-		if selected(o) {
-			objects = append(objects, o)
+		switch _, defined := p.inventory.Objects[kindCRD+"//"+o.resource.GroupResource().String()]; {
+		case !selected(o):
+		case defined:
+			custom = append(custom, o)
+		default:
+			others = append(others, o)
 		}
 	}
+	left := p.discardAll(custom)
+	if len(left) > 0 {
+		others = slices.DeleteFunc(others, func(o *object) bool { return o.role == roleRun && !o.is(kindAutoscaler) })
+	}
+	return append(left, p.discardAll(others)...)
+}
+
+// discardAll discards objects in the reverse order of their writes, and returns those that are still there.
+func (p *pass) discardAll(objects []*object) (left []*object) {
 	slices.SortStableFunc(objects, byStage)
 	for _, o := range slices.Backward(objects) {
 		if o.err = p.discard(o); o.err != nil {
