@@ -124,6 +124,7 @@ e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of re
 	@ALL="$(ALL)" tools/e2e-stores.sh deps
 
 e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests
+	@tools/e2e-charts.sh >/dev/null
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy PENTAD_BINARY=$(abspath $(PENTAD)) \
 		$(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,30m) -vet=off $(if $(RUN),-run '$(RUN)') \
 		./e2e-multicluster/kube/providers ./agents/kubernetes/apply ./e2e-multicluster/clusters

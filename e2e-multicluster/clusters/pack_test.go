@@ -43,8 +43,7 @@ func (w *world) pipe(input, program string, args ...string) (stdout, stderr stri
 
 // packChart packs the public chart "kubefed" or "seaweedfs". The Application and its namespace have that name.
 func (w *world) packChart(name string) (application, warnings string) {
-	charts, _ := w.pipe("", "../../tools/e2e-charts.sh")
-	return w.pipe("", os.Getenv("PENTAD_BINARY"), "pack", name, "-n", name, "--existing-secrets", "-f", filepath.Join(strings.TrimSpace(charts), name+".yaml"))
+	return w.pipe("", os.Getenv("PENTAD_BINARY"), "pack", name, "-n", name, "--existing-secrets", "-f", w.chartFile(name+".yaml"))
 }
 
 // packedResources returns the resources of an Application as a JSON stream, without those of some kinds.

@@ -19,16 +19,22 @@ import (
 // WriteImage writes an archive for [Cluster.Load] with an image that runs one program. The image holds the program, and the C libraries
 // that it needs, as this machine has them. In a container it is found by the name of its file.
 func WriteImage(archive, name, program string) error {
-	paths, err := libraries(program)
-	if err != nil {
-		return fmt.Errorf("image of %s: %w", program, err)
-	}
 	entry := "/" + filepath.Base(program)
-	paths[entry] = program
-	image := oci.Image{
-		Name: name, Architecture: runtime.GOARCH, CreatedBy: "a test", Compression: gzip.NoCompression,
-		Config: oci.Config{User: oci.Nobody, Env: []string{"PATH=/"}, Entrypoint: []string{entry}, WorkingDir: "/"},
+	config := oci.Config{User: oci.Nobody, Env: []string{"PATH=/"}, Entrypoint: []string{entry}, WorkingDir: "/"}
+	return WritePrograms(archive, oci.Image{Name: name, Config: config}, map[string]string{entry: program})
+}
+
+// WritePrograms is [WriteImage] for an image with its own configuration and files. programs maps paths in the image to those of this machine.
+func WritePrograms(archive string, image oci.Image, programs map[string]string) error {
+	paths := maps.Clone(programs)
+	for _, program := range programs {
+		needed, err := libraries(program)
+		if err != nil {
+			return fmt.Errorf("image of %s: %w", program, err)
+		}
+		maps.Copy(paths, needed)
 	}
+	image.Architecture, image.CreatedBy, image.Compression = runtime.GOARCH, "a test", gzip.NoCompression
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
 		content, err := os.ReadFile(paths[path])
 		if err != nil {
