@@ -37,6 +37,8 @@ type Plan struct {
 	Scales map[string][]v1alpha1.Scale
 	// Standby has the clusters with a cell that serves no shards.
 	Standby map[string]bool
+	// Idle has the clusters that should get no calls: those with only standby cells, without replicas, or in a drained center.
+	Idle map[string]bool
 	// Switchover names a move during which rollouts must wait. Targets has the clusters that gain shards, and must run the last good release.
 	Switchover string
 	Targets    map[string]bool
@@ -55,10 +57,15 @@ func Divide(in Input) Plan {
 			d.plan.Standby[cluster] = true
 		}
 	}
-	if d.spec == nil {
-		return d.plan
+	if d.spec != nil {
+		d.divide()
 	}
-	for _, total := range in.Totals {
+	d.findIdle()
+	return d.plan
+}
+
+func (d *division) divide() {
+	for _, total := range d.Totals {
 		w := d.workload(total)
 		var g goal
 		if len(d.cells) > 0 {
@@ -70,7 +77,22 @@ func Divide(in Input) Plan {
 			d.plan.Scales[cluster] = append(d.plan.Scales[cluster], w.approach(g, cluster))
 		}
 	}
-	return d.plan
+}
+
+// findIdle fills Plan.Idle. A drained center still gets the calls that have no other place, such as those of its active cells.
+func (d *division) findIdle() {
+	runs := func(cluster string) bool {
+		scales := d.plan.Scales[cluster]
+		return len(scales) == 0 || slices.ContainsFunc(scales, func(s v1alpha1.Scale) bool { return s.Replicas > 0 })
+	}
+	elsewhere := slices.ContainsFunc(d.clusters, func(cluster string) bool { return runs(cluster) && !d.drained[cluster] })
+	weights := d.weights(d.ranges)
+	d.plan.Idle = map[string]bool{}
+	for _, cluster := range d.clusters {
+		if !runs(cluster) || len(d.cells) > 0 && weights[cluster] == 0 || len(d.cells) == 0 && d.drained[cluster] && elsewhere {
+			d.plan.Idle[cluster] = true
+		}
+	}
 }
 
 // division has what is the same for all workloads of an application.
@@ -104,6 +126,11 @@ func newDivision(in Input) *division {
 	if len(d.cells) > 0 {
 		d.ranges = ownershipOf(in.Lookup)
 	}
+	for c := range in.Lookup.Clusters() {
+		if center, ok := in.Lookup.Center(c.Spec.Center); ok {
+			_, d.drained[c.Name] = center.Drained()
+		}
+	}
 	if d.spec == nil {
 		return d
 	}
@@ -115,9 +142,6 @@ func newDivision(in Input) *division {
 		d.selected = append(d.selected, Select(in.Lookup, share.In))
 	}
 	for c := range in.Lookup.Clusters() {
-		if center, ok := in.Lookup.Center(c.Spec.Center); ok {
-			_, d.drained[c.Name] = center.Drained()
-		}
 		if seen := in.Clusters[c.Name]; seen.Silent && d.spec.CoverAfter != nil {
 			d.covered[c.Name] = d.reached(in.Now.Add(d.spec.CoverAfter.Duration - seen.SilentFor))
 		}

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -89,4 +90,21 @@ func TestAShiftScalesBeforeItMovesSomeShardsOutAndBack(t *testing.T) {
 	m.settles("6 14")
 	s.Status.Phase = v1alpha1.ShiftReturning
 	m.settles("10 14")
+}
+
+func TestOnlyClustersWithoutCallsAreIdle(t *testing.T) {
+	for _, c := range []struct{ units, drained, want string }{{"a/b", "a", "b"}, {"a/b b/a", "", ""}, {"", "a", "a"}, {"", "ab", ""}} {
+		m := newWorld(t, "ab").run(4, v1alpha1.Division{})
+		if c.units != "" {
+			m.units(strings.Fields(c.units)...)
+		}
+		m.divide()
+		for _, name := range c.drained {
+			m.drain(string(name), true)
+		}
+		m.divide()
+		if got := strings.Join(slices.Sorted(maps.Keys(m.plan.Idle)), ""); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
 }

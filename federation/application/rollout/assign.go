@@ -82,9 +82,9 @@ func (r *run) goalInStep(m *member, g goal) goal {
 	return g
 }
 
-// allowsCanary reports whether a cluster is known to run Deployments beside which the newest release can run.
+// allowsCanary reports whether a cluster gets calls, and is known to run Deployments beside which the newest release can run.
 func (r *run) allowsCanary(m *member) bool {
-	if r.status.LastGood.Number == 0 || m.evidence == nil || m.evidence.Run == nil ||
+	if m.Idle || r.status.LastGood.Number == 0 || m.evidence == nil || m.evidence.Run == nil ||
 		!r.Releases.Outline(r.Releases.Variant(r.status.Release, m.has.Cluster)).Canary {
 		return false
 	}

@@ -138,8 +138,15 @@ func (r *run) omissions() (text string) {
 			text = join("; ", text, fmt.Sprintf("step %d has no cluster", i+1))
 		}
 	}
+	idle := names(slices.DeleteFunc(r.placed(), func(m *member) bool {
+		step := stepOf(at, m.has.Cluster)
+		return !m.Idle || step > at.Step || len(at.Steps[step].Traffic)+len(r.app.Spec.Rollout.Checks) == 0
+	}))
+	if len(idle) > 0 {
+		text = join("; ", text, "no calls are expected in "+list(idle)+" (standby, drained or no replicas), so no canary runs and checks need no data there")
+	}
 	present, _ := r.participants()
-	plain := names(slices.DeleteFunc(present, hasCanary))
+	plain := names(slices.DeleteFunc(present, func(m *member) bool { return m.Idle || hasCanary(m) }))
 	if stages := len(at.Steps[at.Step].Traffic); stages == 0 || int(at.Stage) < stages || at.Activity == draining || len(plain) == 0 {
 		return text
 	}

@@ -38,7 +38,7 @@ func Stall(app *v1alpha1.Application, why string, now time.Time) *v1alpha1.Appli
 // Decide writes a decision into the status. The Assignments follow in the leader's next step.
 func Decide(app *v1alpha1.Application, d Decision) error {
 	s, said := app.Status.DeepCopy(), join(": ", d.Action+" by "+d.By, d.Reason)
-	if s.Incarnation != d.Incarnation && d.Action != v1alpha1.ApplicationConfirm {
+	if (s.Incarnation != d.Incarnation || len(Distrusted(s)) > 0) && d.Action != v1alpha1.ApplicationConfirm {
 		return fmt.Errorf("the estate was restored from a backup: check the spec, and run %s first", command(app, v1alpha1.ApplicationConfirm))
 	}
 	switch at := s.Rollout; d.Action {
@@ -75,6 +75,7 @@ func Decide(app *v1alpha1.Application, d Decision) error {
 		if s.Incarnation == d.Incarnation && len(s.Unconfirmed)+len(s.Confirmed) == 0 {
 			return errors.New("nothing waits for a confirmation")
 		}
+		endDistrust(s)
 		s.Incarnation, s.Unconfirmed, s.Confirmed = d.Incarnation, nil, slices.Concat(s.Confirmed, s.Unconfirmed)
 	}
 	if Decides(app.Status, *s) {

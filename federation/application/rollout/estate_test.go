@@ -230,7 +230,7 @@ func (e *estate) work(s *site) bool {
 		return false
 	}
 	was := s.order
-	if e.app.Status.Incarnation == e.world.Incarnation {
+	if e.app.Status.Incarnation == e.world.Incarnation && !slices.Contains(Distrusted(&e.app.Status), s.name) {
 		s.order = application.OrderOf(e.app, e.has(s.name))
 	}
 	o := s.order

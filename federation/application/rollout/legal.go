@@ -14,7 +14,7 @@ import (
 func Legal(old, next *v1alpha1.ApplicationStatus, incarnation string) error {
 	restored := next.Incarnation != incarnation
 	switch {
-	case next.Incarnation != old.Incarnation && (restored || old.Rollout != nil):
+	case next.Incarnation != old.Incarnation && (restored || old.Rollout != nil) && len(Distrusted(old)) == 0:
 		return errors.New("after a restore, only an operator lets a rollout go on")
 	case slices.ContainsFunc(next.Confirmed, func(name string) bool { return !slices.Contains(old.Confirmed, name) }):
 		return errors.New("only an operator confirms a removal")
@@ -28,7 +28,7 @@ func Legal(old, next *v1alpha1.ApplicationStatus, incarnation string) error {
 		case i > 0 && next.Clusters[i-1].Cluster >= a.Cluster:
 			return errors.New("clusters must be sorted, each once")
 		case restored && same(a, v1alpha1.Assignment{Cluster: a.Cluster}):
-		case old.Incarnation != incarnation && !same(a, was):
+		case (old.Incarnation != incarnation || slices.Contains(Distrusted(old), a.Cluster)) && !same(a, was):
 			return fmt.Errorf("cluster %s: after a restore, an Assignment changes only after a confirmation", a.Cluster)
 		default:
 			if err := legalAssignment(old, next, was, a); err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
@@ -30,11 +29,10 @@ type run struct {
 func (w *Watch) Next(app *v1alpha1.Application, world World) *v1alpha1.ApplicationStatus {
 	r := &run{World: world, watch: w, app: app, members: w.members(app, world), status: app.Status.DeepCopy()}
 	w.followWeights(r.members, world)
-	if r.status.Incarnation != r.Incarnation && !r.unchangedSinceBackup() {
-		r.awaitTrust()
+	if r.status.Incarnation != r.Incarnation || len(Distrusted(r.status)) > 0 {
+		r.afterRestore()
 		return r.status
 	}
-	r.status.Incarnation = r.Incarnation
 	if !r.followSpec() && r.status.Rollout != nil {
 		r.advance()
 	}
@@ -81,29 +79,6 @@ func (r *run) followSpec() bool {
 func (r *run) ahead(m *member) bool {
 	good := r.status.LastGood.Number
 	return good > 0 && releaseOf(m.has.Run).Number > good
-}
-
-// unchangedSinceBackup reports whether every cluster follows the restored orders already, and none would get another.
-func (r *run) unchangedSinceBackup() bool {
-	return r.status.Phase == v1alpha1.ApplicationRolledOut && r.Digest == r.status.Release.Digest &&
-		!slices.ContainsFunc(r.members, func(m *member) bool { return !m.Placed || !r.answered(m) })
-}
-
-// awaitTrust holds a restored application. If an operator brings the spec up to date, it forgets the restored Assignments and verdicts, so
-// that no cluster passes through an old release after the confirmation.
-func (r *run) awaitTrust() {
-	s := r.status
-	if r.Digest != "" && r.Digest != s.Release.Digest {
-		s.LastGood, s.PreviousGood = v1alpha1.ReleaseRef{}, v1alpha1.ReleaseRef{}
-		for i, a := range s.Clusters {
-			s.Clusters[i] = v1alpha1.Assignment{Cluster: a.Cluster}
-		}
-	}
-	r.followSpec()
-	s.Unconfirmed, s.Confirmed = nil, nil
-	s.Message = "the estate was restored from a backup, so the clusters keep what they run: apply the current Application, then run " +
-		command(r.app, v1alpha1.ApplicationConfirm)
-	setConditions(r.app, s, summary{ready: metav1.ConditionUnknown, reason: "Restored", stalled: true}, r.Now)
 }
 
 // leave takes the application out of the clusters that aren't placed any more. It returns what that waits for.

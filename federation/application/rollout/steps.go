@@ -67,7 +67,7 @@ func (r *run) advance() {
 		return
 	case at.Paused != "":
 		r.stalled, waits = "Paused", at.Paused+": run "+command(r.app, v1alpha1.ApplicationResume)
-	case at.Activity == approving:
+	case at.Activity == approving && at.ApprovedBy == "" && !r.held():
 		waits = "run " + command(r.app, v1alpha1.ApplicationApprove)
 	}
 	s.Message = join("; ", join(": ", r.position(), waits), r.omissions())
@@ -91,6 +91,10 @@ func (r *run) attempt() (waits string, passed bool) {
 			return "", false
 		}
 	}
+	if at.Paused == "" && len(r.app.Spec.Rollout.Checks) > 0 && slices.ContainsFunc(r.placed(), r.setBack) {
+		begin(s, r.Now)
+		return "a switchover has moved calls to an earlier step, so the rollout starts again", false
+	}
 	l := r.worst(present)
 	if len(present) == 0 {
 		l = r.worst(absent)
@@ -111,6 +115,15 @@ func (r *run) attempt() (waits string, passed bool) {
 		r.enforceDeadline(clock, l)
 	}
 	return l.text, false
+}
+
+// setBack reports whether a switchover has taken the release from a cluster that has passed its step, and that gets calls now. It may have
+// passed as a standby, and the remaining steps may have only standbys, so no check would ever see a call.
+func (r *run) setBack(m *member) bool {
+	at := r.status.Rollout
+	step := stepOf(at, m.has.Cluster)
+	return step < at.Step && !m.Idle && m.has.Run != nil && m.has.Run.ReleaseRef == r.status.LastGood &&
+		!slices.Contains(at.Steps[step].Skipped, m.has.Cluster)
 }
 
 // participants returns the placed clusters of the present step, or all of them during the dry runs.

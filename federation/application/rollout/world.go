@@ -48,6 +48,8 @@ type World struct {
 type Cluster struct {
 	// Placed says that the cluster should run the application. Target says that World.Switchover moves users to it.
 	Placed, Standby, Target bool
+	// Idle says that the cluster should get no calls.
+	Idle bool
 	// A cluster is neither Heard nor Silent just after the server's start, and before its agent's first connection.
 	Heard, Silent bool
 	// Report is the last report, however old, or nil.

@@ -10,6 +10,7 @@ import (
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/manifest"
 	"pentad.dev/pentad/federation/application/placement"
+	"pentad.dev/pentad/federation/application/rollout"
 )
 
 // maxSizes limits Watcher.sizes.
@@ -28,7 +29,14 @@ func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
 	all, declared, heard := Workloads{growing: map[Target]bool{}}, w.Declared(), w.Heard()
 	for app := range v1alpha1.List[*v1alpha1.Application](declared) {
 		in := placement.Input{Lookup: declared, Application: app, Clusters: map[string]placement.Seen{}}
-		if app.Status.LastGood.Number == 0 || len(placement.Needs(in, plan)) == 0 {
+		needs := placement.Needs(in, plan)
+		for _, need := range needs {
+			if why := rollout.Unscaled(app, need.Cluster); why != "" {
+				row := answers.TargetWorkload{Cells: need.Cells, Cluster: need.Cluster, Application: app.Name, Workload: "all workloads", Waits: why}
+				all.Rows = slices.Insert(all.Rows, 0, row)
+			}
+		}
+		if app.Status.LastGood.Number == 0 || len(needs) == 0 {
 			continue
 		}
 		var services []string

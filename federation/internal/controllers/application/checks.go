@@ -8,6 +8,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/unitization/shift"
@@ -26,6 +27,8 @@ type checker struct {
 	since    time.Time
 	services map[string]*serviceCalls
 	queries  map[checkedQuery]*shift.QueryTrial
+	// plan is the latest placement.
+	plan placement.Plan
 }
 
 type checkedQuery struct {
@@ -56,12 +59,23 @@ func (c *checker) judge(app *v1alpha1.Application, clusters []string, reports ma
 		var of shift.Verdict
 		if check.Query != "" {
 			of = c.judgeQuery(app, i, s, reports, now)
-		} else {
-			of = c.judgeCalls(check, s)
+		} else if of = c.judgeCalls(check, s); of.Is != shift.Bad && !c.expectsCalls(app.Status.Rollout) {
+			of = uncalled
 		}
 		verdict = shift.Worst(verdictOn(fmt.Sprintf("spec.rollout.checks[%d]", i), of), verdict)
 	}
 	return verdict.Is == shift.Good, verdict.Is == shift.Bad, verdict.Why
+}
+
+// uncalled replaces a verdict for which idle clusters can't have data.
+var uncalled = shift.Verdict{Is: shift.Good, Why: "no calls are expected"}
+
+// expectsCalls reports whether a cluster of the present step should get calls. Silent ones count, so that a standby doesn't pass for them.
+func (c *checker) expectsCalls(at *v1alpha1.RolloutState) bool {
+	return at == nil || len(c.plan.Idle) == 0 || int(at.Step) >= len(at.Steps) || slices.ContainsFunc(at.Steps[at.Step].Clusters, func(name string) bool {
+		_, placed := c.plan.Scales[name]
+		return placed && !c.plan.Idle[name]
+	})
 }
 
 // subject is what a soak judges.
@@ -101,6 +115,7 @@ func newSubject(app *v1alpha1.Application, clusters []string, reports map[string
 
 func (c *checker) judgeQuery(app *v1alpha1.Application, check int, s subject, reports map[string]application.Report, now time.Time) shift.Verdict {
 	var all []shift.Verdict
+	spareIdle := !c.expectsCalls(app.Status.Rollout) || slices.ContainsFunc(s.assignments, func(a v1alpha1.Assignment) bool { return !c.plan.Idle[a.Cluster] })
 	for _, a := range s.assignments {
 		report, key := reports[a.Cluster], checkedQuery{a.Cluster, application.OrderOf(app, a).Queries[check], check}
 		at := slices.IndexFunc(report.Results, func(r application.Result) bool { return r.Query == key.text })
@@ -111,6 +126,10 @@ func (c *checker) judgeQuery(app *v1alpha1.Application, check int, s subject, re
 		result := shift.Result{Cluster: a.Cluster, Round: report.Round, Value: report.Results[at].Value, Error: report.Results[at].Error}
 		if math.IsNaN(result.Value) || math.IsInf(result.Value, 0) {
 			result.Error = fmt.Sprintf("the query gives %g", result.Value)
+		}
+		if result.Error != "" && spareIdle && c.plan.Idle[a.Cluster] { // a ratio of no calls is NaN or empty
+			all = append(all, uncalled)
+			continue
 		}
 		if c.queries[key] == nil {
 			c.queries[key] = &shift.QueryTrial{}

@@ -143,3 +143,19 @@ func TestAQueryNeedsFreshNumbers(t *testing.T) {
 	round("errors", 2, shift.Unknown)
 	round("errors", 2, shift.Bad)
 }
+
+func TestIdleClustersNeedNoData(t *testing.T) {
+	rig := func(check string, step ...string) *soakRig {
+		r := newSoakRig(t, check)
+		r.checker.plan.Idle = map[string]bool{"a": true, "b": true}
+		r.checker.plan.Scales = map[string][]v1alpha1.Scale{"a": nil, "b": nil, "silent": nil}
+		r.app.Status.Rollout = &v1alpha1.RolloutState{Steps: []v1alpha1.PlannedStep{{Clusters: step}}}
+		r.report.Results = []application.Result{{Query: "errors", Value: math.NaN()}}
+		return r
+	}
+	for _, check := range []string{"{maxErrorPercent: 1}", "{query: errors, max: 1}"} {
+		rig(check, "a", "b", "left").after(20, nil, shift.Good)
+		rig(check, "a", "b", "silent").after(20, nil, shift.Unknown)
+	}
+	rig("{maxErrorPercent: 1}", "a", "b").after(20, callsByTrack{{Cluster: "b"}: callsOf(50, 50)}, shift.Bad)
+}

@@ -52,8 +52,10 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 	for name := range plan.Scales {
 		cluster := world.Clusters[name]
 		cluster.Placed, cluster.Standby, cluster.Target = true, plan.Standby[name], plan.Targets[name]
+		cluster.Idle = plan.Idle[name]
 		world.Clusters[name] = cluster
 	}
+	c.checker.plan = plan
 	return world, plan
 }
 

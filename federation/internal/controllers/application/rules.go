@@ -82,7 +82,11 @@ func records(o *v1alpha1.Application) (all []feed.Change) {
 	}
 	weights := application.Weights{}
 	for _, a := range o.Status.Clusters {
-		add(application.KindAssignment, a.Cluster+"/"+o.Name, application.OrderOf(o, a))
+		order := application.OrderOf(o, a)
+		if slices.Contains(rollout.Distrusted(&o.Status), a.Cluster) {
+			order.Incarnation = rollout.NoIncarnation
+		}
+		add(application.KindAssignment, a.Cluster+"/"+o.Name, order)
 		if a.Canary != nil {
 			weights[a.Cluster] = a.Weight
 		}
