@@ -1,0 +1,207 @@
+//go:build linux && e2e
+
+package clusters
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/e2e-multicluster/kube"
+	"pentad.dev/pentad/e2e-multicluster/kube/processes"
+	"pentad.dev/pentad/process"
+)
+
+// sleepers returns a Deployment whose pods start only while their cluster has the ConfigMap start.
+func sleepers(name string, replicas int, version string) string {
+	return fmt.Sprintf(`
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: %[1]s}
+spec:
+  replicas: %[2]d
+  selector: {matchLabels: {app: %[1]s}}
+  template:
+    metadata: {labels: {app: %[1]s, version: %[3]s}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers:
+      - {name: main, image: "pentad.test/sleep:1", command: [sleep, "3600"], envFrom: [{configMapRef: {name: start}}]}
+`, name, replicas, version)
+}
+
+// No server has the metric, so this autoscaler only keeps the replicas within its bounds.
+const boundsOfSearch = `---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: search}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: search}
+  minReplicas: 3
+  maxReplicas: 6
+  metrics: [{type: External, external: {metric: {name: calls}, target: {type: Value, value: "1"}}}]
+`
+
+// dividing is an estate with the clusters sh-a and hz-a, in this order, and a server in sh-a.
+type dividing struct{ *deploying }
+
+func newDividing(t *testing.T) dividing {
+	d := dividing{deploy(t, 1, process.Place{Region: "shanghai", Center: "sh-a"}, process.Place{Region: "hangzhou", Center: "hz-a"})}
+	d.allowPods("sh-a")
+	d.allowPods("hz-a")
+	return d
+}
+
+func (d dividing) allowPods(cluster string) { d.member(cluster, "", "create configmap start") }
+func (d dividing) blockPods(cluster string) { d.member(cluster, "", "delete configmap start") }
+
+// compare checks the ready and wanted replicas of a Deployment in the first clusters. want is a text such as "0/2 4/4".
+func (d dividing) compare(name, want string) error {
+	var all []string
+	for _, c := range d.clusters[:len(strings.Fields(want))] {
+		o, err := c.AppsV1().Deployments("default").Get(d.Context(), name, metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		all = append(all, fmt.Sprintf("%d/%d", o.Status.ReadyReplicas, *o.Spec.Replicas))
+	}
+	if got := strings.Join(all, " "); got != want {
+		return fmt.Errorf("%s has the replicas %s, want %s", name, got, want)
+	}
+	return nil
+}
+
+func (d dividing) reaches(name, want string) {
+	d.Helper()
+	d.must(kube.Until(d.within(), func() error { return d.compare(name, want) }))
+}
+
+// keeps is reaches, and then watches for longer than the leader's interval that nothing changes.
+func (d dividing) keeps(name, want string) {
+	d.Helper()
+	d.reaches(name, want)
+	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
+		d.must(d.compare(name, want))
+	}
+}
+
+// TestDivision follows docs/guides/applications/divide.md.
+func TestDivision(t *testing.T) {
+	d := newDividing(t)
+	d.step("weights", d.byWeights)
+	d.step("autoscaler", d.withAutoscaler)
+	d.step("drain", d.drainCenter)
+	d.step("silence", d.coverSilence)
+	d.step("full", d.fullCluster)
+	d.step("schedule", d.bySchedule)
+}
+
+func favouring(region string) string {
+	return "placement: {}\ndivision: {rebalance: true, shares: [{in: {regions: [" + region + "]}, weight: 2}, {in: {}, weight: 1}]}"
+}
+
+func (d dividing) byWeights() {
+	d.declare("web", favouring("hangzhou"))
+	d.release("web", sleepers("web", 3, "v1"))
+	d.wait("web")
+	d.must(d.compare("web", "1/1 2/2"))
+	d.blockPods("sh-a")
+	d.declare("web", favouring("shanghai"))
+	d.keeps("web", "1/2 2/2")
+	d.allowPods("sh-a")
+	d.wait("web")
+	d.reaches("web", "2/2 1/1")
+	d.pentad("app delete web --now")
+}
+
+func (d dividing) withAutoscaler() {
+	d.declare("search", favouring("hangzhou"))
+	d.release("search", sleepers("search", 3, "v1")+boundsOfSearch)
+	d.wait("search")
+	d.reaches("search", "1/1 2/2")
+	for cluster, want := range map[string]string{"sh-a": "1-2", "hz-a": "2-4"} {
+		if got := d.member(cluster, "", "get hpa search -o jsonpath={.spec.minReplicas}-{.spec.maxReplicas}"); got != want {
+			d.Fatalf("the autoscaler in %s has the bounds %s, want %s", cluster, got, want)
+		}
+	}
+	d.member("hz-a", "", "scale deployment search --replicas 5")
+	d.keeps("search", "1/1 4/4")
+	d.release("search", sleepers("search", 3, "v2")+boundsOfSearch)
+	d.wait("search")
+	d.keeps("search", "1/1 4/4")
+
+	// An autoscaler can neither reach 0 nor leave it.
+	d.pentad("center drain hz-a")
+	d.reaches("search", "3/3 0/0")
+	d.pentad("center undrain hz-a")
+	d.keeps("search", "2/2 2/2")
+	d.pentad("app delete search --now")
+}
+
+func (d dividing) drainCenter() {
+	d.declare("cart", "placement: {}\ndivision: {}")
+	d.release("cart", sleepers("cart", 2, "v1"))
+	d.wait("cart")
+	d.blockPods("sh-a")
+	d.Log(d.pentad("center drain hz-a"))
+	d.keeps("cart", "1/2 1/1")
+	d.allowPods("sh-a")
+	d.reaches("cart", "2/2 0/0")
+	d.wait("cart")
+	d.pentad("center undrain hz-a")
+	d.reaches("cart", "1/1 1/1")
+	d.pentad("app delete cart --now")
+}
+
+func (d dividing) coverSilence() {
+	network, is := d.Provider.(*processes.Provider)
+	if !is {
+		d.Log("the network was not cut: only clusters of processes can be cut off from the servers")
+		return
+	}
+	for name, division := range map[string]string{"covered": "{coverAfter: 10s}", "uncovered": "{}"} {
+		d.declare(name, "placement: {}\ndivision: "+division)
+		d.release(name, sleepers(name, 2, "v1"))
+		d.wait(name)
+	}
+	d.untilRenewed()
+	d.must(network.CutFrom("hz-a", netip.PrefixFrom(d.Servers()[0].Host.Address, 32)))
+	d.reaches("covered", "2/2 1/1")
+	d.must(d.compare("uncovered", "1/1 1/1"))
+	d.prints("app show covered", "hz-a: the cluster is silent")
+	d.must(d.Heal(d.within()))
+	d.keeps("covered", "1/1 1/1")
+	d.wait("covered")
+}
+
+func (d dividing) fullCluster() {
+	d.declare("batch", `placement: {}
+division: {}
+overrides:
+- in: {centers: [hz-a]}
+  target: {kind: Deployment, name: batch}
+  patch: [{op: add, path: /spec/template/spec/nodeSelector, value: {pool: none}}]`)
+	d.release("batch", sleepers("batch", 2, "v1"))
+	d.reaches("batch", "1/1 0/1")
+	d.keeps("batch", "2/2 0/0")
+	d.wait("batch")
+}
+
+func (d dividing) bySchedule() {
+	const byDay = "placement: {}\ndivision:\n  shares: [{in: {centers: [hz-a]}}]\n"
+	d.declare("reports", byDay)
+	d.release("reports", sleepers("reports", 2, "v1"))
+	d.wait("reports")
+	d.must(d.compare("reports", "0/0 2/2"))
+	night := time.Now().Add(70 * time.Second).Truncate(time.Minute).In(time.FixedZone("Shanghai", 8*60*60))
+	d.declare("reports", byDay+fmt.Sprintf("  timeZone: Asia/Shanghai\n  schedule: [{from: %q, to: %q, shares: [{in: {centers: [sh-a]}}]}]",
+		night.Format("15:04"), night.Add(8*time.Hour).Format("15:04")))
+	d.reaches("reports", "2/2 0/0")
+	if time.Now().Before(night) {
+		d.Errorf("the replicas have moved before %s", night)
+	}
+}
