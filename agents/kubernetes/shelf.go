@@ -23,6 +23,9 @@ const (
 	shelfWithin = 30 * time.Second
 )
 
+// ErrNoLease is the error of a write that WhileActive has stopped.
+var ErrNoLease = errors.New("the agent writes nothing until it has renewed its Lease: check the cluster's API server")
+
 // WhileActive returns a client configuration whose writes fail while active returns false. It is only for a Connection from Connect.
 func (c *Connection) WhileActive(active func() bool) *rest.Config {
 	config := rest.CopyConfig(c.rest)
@@ -43,7 +46,7 @@ func (a activeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		_ = r.Body.Close()
 	}
-	return nil, errors.New("the agent writes nothing until it has renewed its Lease: check the cluster's API server")
+	return nil, ErrNoLease
 }
 
 // Shelf keeps values of up to 1 MiB for the next active replica, each in a ConfigMap. Kubernetes deletes them when the cluster leaves.

@@ -1,12 +1,14 @@
 package apply
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/fluxcd/cli-utils/pkg/kstatus/status"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/manifest"
@@ -34,6 +36,9 @@ func (p *pass) outcome(ref v1alpha1.ReleaseRef, objects []*object) *application.
 			} else {
 				pods = p.inspectPods(o)
 			}
+		}
+		if errors.Is(err, kubernetes.ErrNoLease) { // the release isn't at fault
+			p.unknown = kubernetes.ErrNoLease.Error()
 		}
 		if err != nil {
 			found := describe(err)
