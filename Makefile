@@ -67,7 +67,7 @@ else
 	@$(GO) test $(TESTFLAGS) $(or $(PACKAGES),./...)
 endif
 
-verify: check-go ## run the long checks, about 90 minutes (SUITES="stores clusters": only those; SUITES=list names them)
+verify: check-go ## run the long checks, two to three hours (SUITES="stores clusters": only those; SUITES=list names them)
 	@tools/verify.sh $(SUITES)
 
 # Only builds with the tag planted can break rules on purpose (process/planted).
@@ -123,10 +123,10 @@ e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of re
 	@ALL="$(ALL)" tools/e2e-registries.sh deps
 	@ALL="$(ALL)" tools/e2e-stores.sh deps
 
-e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests
-	@tools/e2e-charts.sh >/dev/null
+e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests; SKIP=name: not those; CHARTS=0: install no Helm charts
+	@[ "$(CHARTS)" = 0 ] || tools/e2e-charts.sh >/dev/null
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy PENTAD_BINARY=$(abspath $(PENTAD)) \
-		$(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,30m) -vet=off $(if $(RUN),-run '$(RUN)') \
+		$(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,1h) -vet=off $(if $(RUN),-run '$(RUN)') $(if $(SKIP),-skip '$(SKIP)') \
 		./e2e-multicluster/kube/providers ./agents/kubernetes/apply ./e2e-multicluster/clusters
 
 e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages while endpoints, relays and servers come and go (RUN=name: only those tests)

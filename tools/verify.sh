@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries stores store-drills clusters benchmarks)
+suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries stores store-drills clusters releases applications benchmarks)
 
 static() {
 	step "generated files" make check-generated
@@ -55,7 +55,10 @@ stores() { step "real databases" make e2e-stores; }
 
 store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1; }
 
-clusters() { step "real Kubernetes clusters" make e2e-clusters; }
+releases='^Test(Releases|Moves)' applications='^Test(ApplicationsInACluster|Division|Workloads|TheLargestApplication)'
+clusters() { step "real Kubernetes clusters" make e2e-clusters SKIP="$releases|$applications"; }
+releases() { step "rollouts and switchovers in real clusters" make e2e-clusters RUN="$releases"; }
+applications() { step "applying, dividing and adopting in real clusters" make e2e-clusters RUN="$applications"; }
 
 # benchmarks runs each benchmark once, to see that it works. The figures of so short a run mean nothing.
 benchmarks() {
