@@ -79,6 +79,7 @@ type app struct {
 	releases  map[string]*release // by variant
 	histories map[string]*history // by object ID
 	interests map[interest]bool
+	deleted   string // the uid of the last deleted inventory, which the watch may still have
 }
 
 // signal wakes a goroutine. It has a capacity of one.

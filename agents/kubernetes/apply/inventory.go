@@ -48,6 +48,9 @@ func (p *pass) loadInventory(order application.Order) error {
 	if err != nil {
 		return err
 	}
+	if text(stored, "metadata", "uid") == p.app.deleted {
+		stored = nil
+	}
 	p.inventory = inventory{Objects: map[string]entry{}, stored: stored, watch: w}
 	if stored != nil {
 		if json.Unmarshal([]byte(text(stored, "data", inventoryKey)), &p.inventory) != nil || p.inventory.Objects == nil {

@@ -25,6 +25,7 @@ func (p *pass) remove(report *application.Report) {
 			p.unknown, p.again = short("delete the inventory: "+err.Error()), true
 			return
 		}
+		p.app.deleted = string(stored.GetUID())
 	}
 	report.Removed = true
 }
