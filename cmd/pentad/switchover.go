@@ -72,6 +72,9 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 	writeAllChecks(out, s, waiting)
 	writeMeasured(out, waiting.Moves)
 	writeWaiting(out, waiting)
+	if strings.HasPrefix(s.Status.Message, v1alpha1.SwitchoverUnserved) {
+		fmt.Fprintln(out, "This was the state when it ended. `pentad status` shows the present one.")
+	}
 	if s.Status.Message != "" {
 		fmt.Fprintln(out, s.Status.Message)
 	}
