@@ -25,7 +25,7 @@ func withActions(groups ...cli.Group) []cli.Group {
 	}
 	for _, kind := range v1alpha1.Kinds() {
 		names, actions := v1alpha1.Describe(kind).Called(), v1alpha1.Describe(kind).Decisions()
-		if len(actions) == 0 || kind == v1alpha1.KindRecoveryPlan { // its actions are `recovery arm` and `recovery disarm`
+		if len(actions) == 0 || kind == v1alpha1.KindRecoveryPlan || kind == v1alpha1.KindEstate { // see `recovery arm` and `break-glass`
 			continue
 		}
 		noun := commandNamed(nouns, append([]string{names.Singular}, names.Short...)...)

@@ -47,6 +47,8 @@ var applicationKind = &description[*Application, ApplicationSpec, ApplicationSta
 		ApplicationRollback: newApplicationDecision, ApplicationRetry: newApplicationDecision, ApplicationConfirm: newApplicationDecision,
 	},
 
+	Scope: (*Scope).addApplication,
+
 	Feed: toOperators,
 
 	Columns: []column[*Application]{

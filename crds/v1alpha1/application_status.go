@@ -68,6 +68,10 @@ type ApplicationStatus struct {
 	// incarnation is the incarnation of the estate in which removals were last trusted. A restore begins a new one.
 	// +optional
 	Incarnation string `json:"incarnation,omitempty"`
+	// approvals has the approvals so far, where the Estate asks for two.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready, and Reconciling and Stalled as kstatus defines them. After a restore it may have AllTrusted.
 	// +optional
 	// +listType=map

@@ -75,6 +75,9 @@ type ClusterSpec struct {
 	// +optional
 	// +listType=atomic
 	Gateways []ClusterGateway `json:"gateways,omitempty"`
+	// gatewayTLS asks for mutual TLS at spec.gateways: Optional or Required. Absent: the gateways use no TLS.
+	// +optional
+	GatewayTLS GatewayTLS `json:"gatewayTLS,omitzero"`
 	// serviceAccounts lets the agent and the relays get their certificates with ServiceAccount tokens. Absent: they need join tokens.
 	// +optional
 	ServiceAccounts *ClusterServiceAccounts `json:"serviceAccounts,omitempty"`
@@ -135,6 +138,8 @@ var clusterKind = &description[*Cluster, ClusterSpec, ClusterStatus]{
 	Reported: []string{
 		ConditionConnected, ConditionServed, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll, ConditionAddressesUnique,
 	},
+
+	Scope: func(s *Scope, c *Cluster, _ Lookup) { s.add(KeyCluster, c.Name) },
 
 	Feed: toAgentsAndRelays,
 

@@ -53,6 +53,8 @@ type description[O Object, S, U any] struct {
 	// Actions are the subresources to which operators post decisions, such as approve. Each function returns an empty body.
 	Actions map[string]func() runtime.Object
 
+	// Scope adds what an object controls to a scope. Nil: the object belongs to no Tenant, and is in production.
+	Scope func(*Scope, O, Lookup)
 	// Feed says whether agents and relays get the labels and the spec of each object. It must be set.
 	Feed audience
 
@@ -125,6 +127,7 @@ type Descriptor interface {
 	conditions(object Object) *[]metav1.Condition
 	ready(object Object) readiness
 	reported() []string
+	scope(s *Scope, object Object, lookup Lookup)
 	progress(object Object) (Progress, bool)
 }
 

@@ -57,6 +57,14 @@ type EstateSpec struct {
 	// workloads describes the custom workloads of Applications.
 	// +optional
 	Workloads *EstateWorkloads `json:"workloads,omitempty"`
+	// members gives groups their roles for all objects. pentad:admins and pentad:viewers always have theirs.
+	// +optional
+	// +listType=map
+	// +listMapKey=group
+	Members *[]Member `json:"members,omitempty"`
+	// approvals says by environment how many different users must approve a plan or a step: 1 or 2. An environment without an entry needs 1.
+	// +optional
+	Approvals *map[string]int32 `json:"approvals,omitempty"`
 }
 
 // EstateWorkloads describes the custom workloads of Applications.
@@ -90,6 +98,10 @@ type EstateStatus struct {
 	// observedGeneration is the generation that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// breakGlass has the users who have broken the glass. An entry has no effect after its end.
+	// +optional
+	// +listType=atomic
+	BreakGlass []BrokenGlass `json:"breakGlass,omitempty"`
 	// conditions has Ready. It also has WithdrawalsHeld after withdrawals were first held back.
 	// +optional
 	// +listType=map
@@ -119,7 +131,8 @@ var estateKind = &description[*Estate, EstateSpec, EstateStatus]{
 	Default:  DefaultEstate,
 	Validate: ValidateEstate,
 
-	Ready: func(*Estate) readiness { return ready("InForce", "the leader goes by it") },
+	Ready:   func(*Estate) readiness { return ready("InForce", "the leader goes by it") },
+	Actions: map[string]func() runtime.Object{EstateBreakGlass: func() runtime.Object { return &BreakGlassRequest{} }},
 
 	Feed: toOperators,
 
@@ -184,7 +197,7 @@ func ValidateEstate(estate *Estate) field.ErrorList {
 	if w := estate.Spec.Workloads; w != nil {
 		errs = append(errs, validateWorkloadKinds(field.NewPath("spec", "workloads", "kinds"), w.Kinds)...)
 	}
-	return errs
+	return append(errs, validateEstateControl(field.NewPath("spec"), &estate.Spec)...)
 }
 
 // most returns the limits for a table, such as 3,50%.

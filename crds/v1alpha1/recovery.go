@@ -134,6 +134,10 @@ type RecoveryStatus struct {
 	// figures has the measured RTO and RPO. They may arrive after the end.
 	// +optional
 	Figures RecoveryFigures `json:"figures,omitzero"`
+	// approvals has the approvals so far, where the Estate asks for two.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready.
 	// +optional
 	// +listType=map

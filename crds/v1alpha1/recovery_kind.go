@@ -64,6 +64,8 @@ var recoveryKind = &description[*Recovery, RecoverySpec, RecoveryStatus]{
 		RecoveryApprove: newRecoveryDecision, RecoveryRetry: newRecoveryDecision, RecoverySkip: newRecoveryDecision, RecoveryAbort: newRecoveryDecision,
 	},
 
+	Scope: (*Scope).addRecovery,
+
 	Feed: toOperators,
 
 	Columns: []column[*Recovery]{

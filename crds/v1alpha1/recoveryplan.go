@@ -232,6 +232,10 @@ type RecoveryPlanStatus struct {
 	// message says what drills and the trigger did last, or what they wait for.
 	// +optional
 	Message string `json:"message,omitempty"`
+	// approvals has the approvals so far, where the Estate asks for two.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready.
 	// +optional
 	// +listType=map
@@ -241,8 +245,14 @@ type RecoveryPlanStatus struct {
 
 // Approval says who approved which plan.
 type Approval struct {
-	// planHash is the hash that was approved.
+	// planHash is the hash that was approved. In an Application it identifies the release.
 	PlanHash string `json:"planHash"`
+	// step identifies the step of a Recovery or a rollout that was approved. Empty: the whole plan.
+	// +optional
+	Step string `json:"step,omitempty"`
+	// breakGlass is the operator's reason for breaking the glass, if this approval needed no second one because of that.
+	// +optional
+	BreakGlass string `json:"breakGlass,omitempty"`
 	// by is the operator.
 	By string `json:"by"`
 	// at is the time of the approval.

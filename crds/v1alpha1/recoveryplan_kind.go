@@ -34,6 +34,8 @@ var recoveryPlanKind = &description[*RecoveryPlan, RecoveryPlanSpec, RecoveryPla
 	Ready:   recoveryPlanReady,
 	Actions: map[string]func() runtime.Object{RecoveryApprove: newRecoveryDecision, RecoveryRevoke: newRecoveryDecision},
 
+	Scope: (*Scope).addRecoveryPlan,
+
 	Feed: toOperators,
 
 	Columns: []column[*RecoveryPlan]{

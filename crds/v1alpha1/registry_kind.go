@@ -47,6 +47,8 @@ var registryKind = &description[*Registry, RegistrySpec, RegistryStatus]{
 	Ready:    registryReady,
 	Reported: []string{ConditionImported, ConditionExported},
 
+	Scope: (*Scope).addRegistry,
+
 	Feed: toAgentsAndRelays,
 
 	Columns: []column[*Registry]{

@@ -108,6 +108,8 @@ var releaseKind = &description[*Release, ReleaseSpec, ReleaseStatus]{
 		return notReady(cmp.Or(string(r.Status.Verdict), "NoVerdict"), cmp.Or(r.Status.Message, "it has not passed all steps"))
 	},
 
+	Scope: func(s *Scope, r *Release, lookup Lookup) { s.addApplicationNamed(lookup, r.Spec.Application) },
+
 	Feed: toOperators,
 
 	Columns: []column[*Release]{

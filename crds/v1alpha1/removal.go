@@ -100,6 +100,8 @@ var removalKind = &description[*Removal, RemovalSpec, RemovalStatus]{
 	Progress: func(r *Removal) Progress { return Progress{Phase: r.phase(), Message: r.Status.Message} },
 	Actions:  map[string]func() runtime.Object{ApplicationConfirm: newApplicationDecision},
 
+	Scope: (*Scope).addRemoval,
+
 	Feed: toOperators,
 
 	Columns: []column[*Removal]{

@@ -169,6 +169,8 @@ var servicePolicyKind = &description[*ServicePolicy, ServicePolicySpec, ServiceP
 	Ready:    servicePolicyReady,
 	Reported: []string{ConditionReachable, ConditionSupported, ConditionTimeoutsFit, ConditionServed},
 
+	Scope: func(s *Scope, p *ServicePolicy, _ Lookup) { s.addService(p.Spec.Service) },
+
 	Feed: toAgentsAndRelays,
 
 	Columns: []column[*ServicePolicy]{

@@ -55,6 +55,8 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 	Ready:    func(s *Store) readiness { return ifWritable(s.Status.Conditions, storeReady(s)) },
 	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses, ConditionKeepersInCharge, ConditionWritable},
 
+	Scope: (*Scope).addStore,
+
 	Feed: toAgentsAndRelays,
 
 	Columns: []column[*Store]{

@@ -228,6 +228,10 @@ type SwitchoverStatus struct {
 	// +optional
 	// +listType=atomic
 	History []PhaseTime `json:"history,omitempty"`
+	// approvals has the approvals so far, where the Estate asks for two.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready.
 	// +optional
 	// +listType=map

@@ -35,6 +35,8 @@ var switchoverKind = &description[*Switchover, SwitchoverSpec, SwitchoverStatus]
 		"abort":   func() runtime.Object { return &SwitchoverAbort{} },
 	},
 
+	Scope: (*Scope).addSwitchover,
+
 	Feed: toOperators,
 
 	Columns: []column[*Switchover]{

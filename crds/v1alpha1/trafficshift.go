@@ -172,6 +172,10 @@ type TrafficShiftStatus struct {
 	// +optional
 	// +listType=atomic
 	History []ShiftEvent `json:"history,omitempty"`
+	// approvals has the approvals so far, where the Estate asks for two.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready.
 	// +optional
 	// +listType=map

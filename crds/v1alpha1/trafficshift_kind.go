@@ -53,6 +53,8 @@ var trafficShiftKind = &description[*TrafficShift, TrafficShiftSpec, TrafficShif
 		ShiftApprove: newShiftDecision, ShiftRollback: newShiftDecision, ShiftResume: newShiftDecision, ShiftEnd: newShiftDecision,
 	},
 
+	Scope: (*Scope).addShift,
+
 	Feed: toOperators,
 
 	Columns: []column[*TrafficShift]{
@@ -99,11 +101,7 @@ const (
 // for it. It reads the database of time zones, so only API servers and clients call it.
 func DefaultTrafficShift(shift *TrafficShift) {
 	spec := &shift.Spec
-	for _, text := range []*string{&spec.Start, &spec.End} {
-		if at, problem := resolveTime(*text, spec.TimeZone); problem == "" {
-			*text = at.Format(time.RFC3339)
-		}
-	}
+	addOffsets(spec.TimeZone, &spec.Start, &spec.End)
 	if spec.Ramp.StepPercent == 0 {
 		spec.Ramp.StepPercent = defaultStepPercent
 	}

@@ -30,13 +30,26 @@ func (s *TrafficShift) Ends() time.Time {
 
 // ShiftTimeErrors explains why DefaultTrafficShift could not give a time its offset. It reads the database of time zones, which
 // ValidateTrafficShift must not do.
-func ShiftTimeErrors(shift *TrafficShift) (errs field.ErrorList) {
-	path, spec := field.NewPath("spec"), &shift.Spec
-	if _, ok := loadZone(spec.TimeZone); spec.TimeZone != "" && !ok {
-		return field.ErrorList{field.Invalid(path.Child("timeZone"), spec.TimeZone, "must be the name of a time zone, as in Asia/Shanghai or UTC")}
+func ShiftTimeErrors(shift *TrafficShift) field.ErrorList {
+	return periodErrors(shift.Spec.TimeZone, shift.Spec.Start, shift.Spec.End)
+}
+
+// addOffsets rewrites each valid time with its offset.
+func addOffsets(zone string, times ...*string) {
+	for _, text := range times {
+		if at, problem := resolveTime(*text, zone); problem == "" {
+			*text = at.Format(time.RFC3339)
+		}
 	}
-	for _, f := range []struct{ name, text string }{{"start", spec.Start}, {"end", spec.End}} {
-		if _, problem := resolveTime(f.text, spec.TimeZone); f.text != "" && problem != "" {
+}
+
+func periodErrors(zone, start, end string) (errs field.ErrorList) {
+	path := field.NewPath("spec")
+	if _, ok := loadZone(zone); zone != "" && !ok {
+		return field.ErrorList{field.Invalid(path.Child("timeZone"), zone, "must be the name of a time zone, as in Asia/Shanghai or UTC")}
+	}
+	for _, f := range []struct{ name, text string }{{"start", start}, {"end", end}} {
+		if _, problem := resolveTime(f.text, zone); f.text != "" && problem != "" {
 			errs = append(errs, field.Invalid(path.Child(f.name), f.text, problem))
 		}
 	}

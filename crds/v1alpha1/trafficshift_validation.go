@@ -30,7 +30,7 @@ func ValidateTrafficShift(shift *TrafficShift) field.ErrorList {
 	path, spec := field.NewPath("spec"), &shift.Spec
 	errs := slices.Concat(
 		validateMeta(shift, apivalidation.NameIsDNSSubdomain),
-		validateShiftTimes(path, spec),
+		validatePeriod(path, spec.TimeZone, spec.Start, spec.End, "everything goes back"),
 		validateShiftServices(path.Child("services"), spec.Services),
 		validateShiftWeights(path.Child("weights"), spec.Weights),
 		validateBetween(path.Child("ramp", "stepPercent"), spec.Ramp.StepPercent, 1, 100),
@@ -50,21 +50,21 @@ func validateRampHold(path *field.Path, ramp Ramp) (errs field.ErrorList) {
 	return errs
 }
 
-func validateShiftTimes(path *field.Path, spec *TrafficShiftSpec) (errs field.ErrorList) {
-	if len(spec.TimeZone) > maxZoneName {
+func validatePeriod(path *field.Path, zone, from, to, atEnd string) (errs field.ErrorList) {
+	if len(zone) > maxZoneName {
 		errs = append(errs, field.TooLong(path.Child("timeZone"), "", maxZoneName))
 	}
-	start, badStart := time.Parse(time.RFC3339, spec.Start)
-	if spec.Start != "" && badStart != nil {
-		errs = append(errs, field.Invalid(path.Child("start"), spec.Start, timeForm))
+	start, badStart := time.Parse(time.RFC3339, from)
+	if from != "" && badStart != nil {
+		errs = append(errs, field.Invalid(path.Child("start"), from, timeForm))
 	}
-	switch end, badEnd := time.Parse(time.RFC3339, spec.End); {
-	case spec.End == "":
-		errs = append(errs, field.Required(path.Child("end"), "must be the time at which everything goes back, as in 2027-11-12T02:00"))
+	switch end, badEnd := time.Parse(time.RFC3339, to); {
+	case to == "":
+		errs = append(errs, field.Required(path.Child("end"), "must be the time at which "+atEnd+", as in 2027-11-12T02:00"))
 	case badEnd != nil:
-		errs = append(errs, field.Invalid(path.Child("end"), spec.End, timeForm))
+		errs = append(errs, field.Invalid(path.Child("end"), to, timeForm))
 	case badStart == nil && !end.After(start):
-		errs = append(errs, field.Invalid(path.Child("end"), spec.End, "must be after spec.start, "+spec.Start))
+		errs = append(errs, field.Invalid(path.Child("end"), to, "must be after spec.start, "+from))
 	}
 	return errs
 }

@@ -32,6 +32,8 @@ var unitizationKind = &description[*Unitization, UnitizationSpec, UnitizationSta
 	Ready:    func(u *Unitization) readiness { return ifWritable(u.Status.Conditions, unitizationReady(u)) },
 	Reported: []string{ConditionWritable},
 
+	Scope: (*Scope).addUnitization,
+
 	Feed: toAgentsAndRelays,
 
 	Columns: []column[*Unitization]{

@@ -56,6 +56,16 @@ func (in Assignment) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BreakGlassRequest) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.BreakGlassRequest"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in BrokenGlass) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.BrokenGlass"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Capacity) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Capacity"
 }
@@ -83,6 +93,26 @@ func (in CenterSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in CenterStatus) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.CenterStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ChangeFreeze) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ChangeFreeze"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ChangeFreezeList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ChangeFreezeList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ChangeFreezeSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ChangeFreezeSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ChangeFreezeStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ChangeFreezeStatus"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -333,6 +363,11 @@ func (in LostWrites) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in MeasuredStore) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.MeasuredStore"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Member) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Member"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -696,6 +731,11 @@ func (in ScheduledShares) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Scope) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Scope"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ServiceBinding) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ServiceBinding"
 }
@@ -858,6 +898,31 @@ func (in SwitchoverSpec) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SwitchoverStatus) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.SwitchoverStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Tenant) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Tenant"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TenantKey) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TenantKey"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TenantList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TenantList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TenantSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TenantSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TenantStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.TenantStatus"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

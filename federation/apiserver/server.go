@@ -24,6 +24,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/apiserver/registry"
 	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 const (
@@ -143,9 +144,10 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	c.JSONPatchMaxCopyBytes = maxBody
 	c.ShutdownWatchTerminationGracePeriod = watchDrain
 	c.BuildHandlerChainFunc = func(api http.Handler, c *genericserver.Config) http.Handler {
+		c.Authentication.Authenticator = actor.Remember(c.Authentication.Authenticator)
 		api = proxyToClusters(cfg.Proxy, api)
 		inner := admitRequests(cfg.Admit, codecs, answerVersion(cfg.Version, refuseInvalidTimes(codecs, refuseOwned(codecs, api))))
-		return endWithCertificate(genericserver.DefaultBuildHandlerChain(inner, c))
+		return endWithCertificate(actor.Track(genericserver.DefaultBuildHandlerChain(inner, c)))
 	}
 	if cfg.planted.OwnedFields.Active() {
 		c.BuildHandlerChainFunc = genericserver.DefaultBuildHandlerChain

@@ -25,7 +25,7 @@ import (
 const (
 	// maxOwned is the largest number of objects that one step creates.
 	maxOwned = 64
-	// maxActor is the largest size of an actor's user and groups together, in bytes.
+	// maxActor is the largest size of all fields of an actor together, in bytes.
 	maxActor = 64 << 10
 )
 
@@ -46,7 +46,7 @@ func checkAct(a *intentpb.Act) error {
 }
 
 func checkActor(a *intentpb.Actor) error {
-	if size := len(a.GetUser()) + len(strings.Join(a.GetGroups(), " ")); size > maxActor {
+	if size := len(a.GetUser()) + len(a.GetReason()) + len(a.GetImpersonated()) + len(strings.Join(a.GetGroups(), " ")); size > maxActor {
 		return fmt.Errorf("actor %.64q: the name and the groups have %d bytes: must have at most %d", a.GetUser(), size, maxActor)
 	}
 	return nil

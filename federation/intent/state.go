@@ -49,6 +49,7 @@ type objects struct {
 	world        *lazyWorld
 	expiries     expiries
 	applications applications
+	tenants      tenants
 }
 
 func newObjects() objects {
@@ -63,6 +64,7 @@ func (o objects) get(kind, name string) (*Object, bool) { return o.tree.get(key(
 func (o objects) with(object *Object) objects {
 	tree, prev, replaced := o.tree.with(key(object.Kind, object.Name), object)
 	next := objects{tree: tree, references: o.references, world: o.worldAfter(prev, object), expiries: o.expiries, applications: o.applications.after(prev, object)}
+	next.tenants = o.tenants.after(prev, object)
 	k := referenceKey(object)
 	if replaced {
 		if was := referenceKey(prev); was != k {
@@ -81,6 +83,7 @@ func (o objects) with(object *Object) objects {
 func (o objects) without(object *Object) objects {
 	tree := o.tree.without(key(object.Kind, object.Name))
 	next := objects{tree: tree, references: o.references, world: o.worldAfter(object, nil), expiries: o.expiries, applications: o.applications.after(object, nil)}
+	next.tenants = o.tenants.after(object, nil)
 	if object.Kind == v1alpha1.KindCluster {
 		next.expiries = o.expiries.without(object.Name)
 	}

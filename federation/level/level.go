@@ -29,6 +29,7 @@
 // Level 5 adds:
 //   - Kinds: Application, Release and Removal, with the records Assignment, CanaryWeights and ApplicationReport. Estate.spec: workloads.
 //   - Kinds: RecoveryPlan, Recovery and Entry. Switchover: spec.unitizations, and the span of lost writes.
+//   - Kinds: Tenant and ChangeFreeze. Estate: spec.members, spec.approvals and status.breakGlass. status.approvals. Cluster.spec: gatewayTLS.
 //   - The records HookOrder and HookReport.
 //   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
 //     Registries. Every command may name its actor.

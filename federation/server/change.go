@@ -8,6 +8,7 @@ import (
 
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // Change implements the Membership service.
@@ -72,6 +73,7 @@ func (s *leader) memberStates(began time.Time) (states []*intentpb.MemberState) 
 
 // Change sends an operator's request to the leader.
 func (s *membership) Change(ctx context.Context, request *intentpb.ChangeRequest) (done string, err error) {
+	request.Actor = actor.From(ctx)
 	err = s.backend.atLeader(ctx, call{
 		here: func(ctx context.Context) (err error) {
 			done, err = s.changeHere(ctx, request)

@@ -245,7 +245,8 @@ func (s *leader) change(ctx context.Context, request *intentpb.ChangeRequest, r 
 		}
 		return "", fmt.Errorf("server %s is the leader, and transfers the leadership first: %w", name, consensus.ErrNotLeader)
 	}
-	if err := s.order(ctx, command); err != nil {
+	command.Actor = request.GetActor()
+	if err := s.order(ctx, s.machine.View().Compatible(command)); err != nil {
 		return "", err
 	}
 	s.log.Info("an operator changes a server", "order", request.GetOrder().String(), "server", name, "force", request.GetForce())

@@ -109,12 +109,18 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Approval{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Approval(ref),
 		v1alpha1.ApprovalStep{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ApprovalStep(ref),
 		v1alpha1.Assignment{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Assignment(ref),
+		v1alpha1.BreakGlassRequest{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_BreakGlassRequest(ref),
+		v1alpha1.BrokenGlass{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_BrokenGlass(ref),
 		v1alpha1.Capacity{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref),
 		v1alpha1.Cell{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Cell(ref),
 		v1alpha1.Center{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Center(ref),
 		v1alpha1.CenterList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_CenterList(ref),
 		v1alpha1.CenterSpec{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_CenterSpec(ref),
 		v1alpha1.CenterStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_CenterStatus(ref),
+		v1alpha1.ChangeFreeze{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ChangeFreeze(ref),
+		v1alpha1.ChangeFreezeList{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeList(ref),
+		v1alpha1.ChangeFreezeSpec{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeSpec(ref),
+		v1alpha1.ChangeFreezeStatus{}.OpenAPIModelName():                 schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeStatus(ref),
 		v1alpha1.Cluster{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Cluster(ref),
 		v1alpha1.ClusterAllow{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ClusterAllow(ref),
 		v1alpha1.ClusterExports{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterExports(ref),
@@ -162,6 +168,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.LossEstimate{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LossEstimate(ref),
 		v1alpha1.LostWrites{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref),
 		v1alpha1.MeasuredStore{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref),
+		v1alpha1.Member{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Member(ref),
 		v1alpha1.MemberMaintenance{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_MemberMaintenance(ref),
 		v1alpha1.Mirror{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Mirror(ref),
 		v1alpha1.Move{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Move(ref),
@@ -263,6 +270,10 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SwitchoverRecord{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref),
 		v1alpha1.SwitchoverSpec{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_SwitchoverSpec(ref),
 		v1alpha1.SwitchoverStatus{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref),
+		v1alpha1.Tenant{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Tenant(ref),
+		v1alpha1.TenantList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_TenantList(ref),
+		v1alpha1.TenantSpec{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_TenantSpec(ref),
+		v1alpha1.TenantStatus{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_TenantStatus(ref),
 		v1alpha1.Timeouts{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Timeouts(ref),
 		v1alpha1.TrafficShift{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_TrafficShift(ref),
 		v1alpha1.TrafficShiftList{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftList(ref),
@@ -4665,6 +4676,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_ApplicationStatus(ref common.Referenc
 							Format:      "",
 						},
 					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -4690,7 +4719,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ApplicationStatus(ref common.Referenc
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Assignment{}.OpenAPIModelName(), v1alpha1.ReleaseRef{}.OpenAPIModelName(), v1alpha1.RolloutState{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.Assignment{}.OpenAPIModelName(), v1alpha1.ReleaseRef{}.OpenAPIModelName(), v1alpha1.RolloutState{}.OpenAPIModelName()},
 	}
 }
 
@@ -4703,8 +4732,22 @@ func schema_pentaddev_pentad_crds_v1alpha1_Approval(ref common.ReferenceCallback
 				Properties: map[string]spec.Schema{
 					"planHash": {
 						SchemaProps: spec.SchemaProps{
-							Description: "planHash is the hash that was approved.",
+							Description: "planHash is the hash that was approved. In an Application it identifies the release.",
 							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"step": {
+						SchemaProps: spec.SchemaProps{
+							Description: "step identifies the step of a Recovery or a rollout that was approved. Empty: the whole plan.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"breakGlass": {
+						SchemaProps: spec.SchemaProps{
+							Description: "breakGlass is the operator's reason for breaking the glass, if this approval needed no second one because of that.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -4826,6 +4869,99 @@ func schema_pentaddev_pentad_crds_v1alpha1_Assignment(ref common.ReferenceCallba
 		},
 		Dependencies: []string{
 			v1alpha1.Variant{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_BreakGlassRequest(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BreakGlassRequest is the body of a POST to the subresource break-glass of the Estate.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason names the incident, in at most 1024 bytes. It is required unless end is set.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"end": {
+						SchemaProps: spec.SchemaProps{
+							Description: "end ends the caller's break-glass early.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_BrokenGlass(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "BrokenGlass lifts change freezes and second approvals for one user. It adds no role.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"user": {
+						SchemaProps: spec.SchemaProps{
+							Description: "user is the responder or the admin.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason is the user's reason.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when it began.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"until": {
+						SchemaProps: spec.SchemaProps{
+							Description: "until is when it ends.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"user", "reason", "at", "until"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -5039,6 +5175,209 @@ func schema_pentaddev_pentad_crds_v1alpha1_CenterStatus(ref common.ReferenceCall
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
 				Description: "CenterStatus is the observed part of a Center.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ChangeFreeze(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ChangeFreeze refuses changes and approvals in some environments for a while. It never blocks an abort, a rollback or a Disaster.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is declared by an admin.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ChangeFreezeSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.ChangeFreezeStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.ChangeFreezeSpec{}.OpenAPIModelName(), v1alpha1.ChangeFreezeStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ChangeFreezeList is a list of ChangeFreezes.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ChangeFreeze{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.ChangeFreeze{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ChangeFreezeSpec says where and when nothing may change.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"environments": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "environments are the frozen environments. Everything that no Tenant lists is in production.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"timeZone": {
+						SchemaProps: spec.SchemaProps{
+							Description: "timeZone is the zone of start and end, such as Asia/Shanghai. It is needed for times without an offset.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"start": {
+						SchemaProps: spec.SchemaProps{
+							Description: "start is when the freeze begins, such as 2027-11-10T12:00. It is stored with its offset. Empty: at once.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"end": {
+						SchemaProps: spec.SchemaProps{
+							Description: "end is when changes are possible again. It has the same form as start.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason tells users why their change is refused, in at most 1024 bytes.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"environments", "end"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ChangeFreezeStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ChangeFreezeStatus is the observed part of a ChangeFreeze.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"observedGeneration": {
@@ -5558,6 +5897,15 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref common.ReferenceCallb
 									},
 								},
 							},
+						},
+					},
+					"gatewayTLS": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gatewayTLS asks for mutual TLS at spec.gateways: Optional or Required. Absent: the gateways use no TLS.\n\nPossible enum values:\n - `\"Optional\"` accepts callers with and without mutual TLS. It is the step before Required.\n - `\"Required\"` accepts only callers with mutual TLS.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Optional", "Required"},
 						},
 					},
 					"serviceAccounts": {
@@ -6589,11 +6937,47 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateSpec(ref common.ReferenceCallba
 							Ref:         ref(v1alpha1.EstateWorkloads{}.OpenAPIModelName()),
 						},
 					},
+					"members": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"group",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "members gives groups their roles for all objects. pentad:admins and pentad:viewers always have theirs.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Member{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"approvals": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals says by environment how many different users must approve a plan or a step: 1 or 2. An environment without an entry needs 1.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.EstateWorkloads{}.OpenAPIModelName(), v1alpha1.Withdrawals{}.OpenAPIModelName()},
+			v1alpha1.EstateWorkloads{}.OpenAPIModelName(), v1alpha1.Member{}.OpenAPIModelName(), v1alpha1.Withdrawals{}.OpenAPIModelName()},
 	}
 }
 
@@ -6609,6 +6993,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref common.ReferenceCall
 							Description: "observedGeneration is the generation that this status describes.",
 							Type:        []string{"integer"},
 							Format:      "int64",
+						},
+					},
+					"breakGlass": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "breakGlass has the users who have broken the glass. An entry has no effect after its end.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.BrokenGlass{}.OpenAPIModelName()),
+									},
+								},
+							},
 						},
 					},
 					"conditions": {
@@ -6636,7 +7038,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateStatus(ref common.ReferenceCall
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.BrokenGlass{}.OpenAPIModelName()},
 	}
 }
 
@@ -7252,6 +7654,48 @@ func schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref common.ReferenceCal
 		},
 		Dependencies: []string{
 			metav1.Duration{}.OpenAPIModelName(), v1alpha1.LossEstimate{}.OpenAPIModelName(), v1alpha1.LostWrites{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Member(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Member is a group of users with its roles.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group is an organization (O) in a client certificate, or \"oidc:\" and a group in a token.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"roles": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "roles has at least one of viewer, editor, operator and responder, or in the Estate also admin.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+										Enum:   []interface{}{"admin", "editor", "operator", "responder", "viewer"},
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"group", "roles"},
+			},
+		},
 	}
 }
 
@@ -8645,6 +9089,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryPlanStatus(ref common.Referen
 							Format:      "",
 						},
 					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -8998,6 +9460,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryStatus(ref common.ReferenceCa
 							Description: "figures has the measured RTO and RPO. They may arrive after the end.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.RecoveryFigures{}.OpenAPIModelName()),
+						},
+					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
 						},
 					},
 					"conditions": {
@@ -13302,6 +13782,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref common.Reference
 							},
 						},
 					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -13328,7 +13826,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
 	}
 }
 
@@ -13641,6 +14139,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 							},
 						},
 					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -13666,7 +14182,275 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Tenant(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Tenant is a team in one environment. An object belongs to the Tenant that lists everything that the object controls.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is declared by an admin.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TenantSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.TenantStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.TenantSpec{}.OpenAPIModelName(), v1alpha1.TenantStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TenantList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TenantList is a list of Tenants.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Tenant{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.Tenant{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TenantSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TenantSpec says what a team owns, and who belongs to it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"environment": {
+						SchemaProps: spec.SchemaProps{
+							Description: "environment is a DNS label, such as production or staging. No object may span two environments.",
+							Default:     "production",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"namespaces": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "namespaces are the tenant's namespaces, with their services. The namespace is the part after the last dot of a service's name.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services are the tenant's services without a namespace.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"stores": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "stores are the Stores that the tenant's units may use, and whose primaries its operators may move.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"clusters": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "clusters are the Clusters in which the tenant's Applications may run. Tenants of one environment may share them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"members": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"group",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "members gives groups their roles for the tenant's objects.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Member{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"takesOverFrom": {
+						SchemaProps: spec.SchemaProps{
+							Description: "takesOverFrom names a Tenant of the same environment whose namespaces, services and stores this one may list too. Both own them until the other one drops them, so they keep their environment during the move.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.Member{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_TenantStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TenantStatus is the observed part of a Tenant.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName()},
 	}
 }
 
@@ -14046,6 +14830,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 							},
 						},
 					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -14071,7 +14873,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
 	}
 }
 

@@ -10,12 +10,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // maxReason is the largest length of an abort's reason, in bytes.
@@ -79,6 +79,7 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 	if err != nil {
 		return nil, err
 	}
+	noteReason(ctx, body)
 	command, err := r.decide(r.main, ctx, body, obj.(v1alpha1.Object))
 	if err != nil {
 		return nil, err
@@ -149,7 +150,7 @@ func (r *mainREST) approve(ctx context.Context, body runtime.Object, object v1al
 		}})
 	}
 	approver := ""
-	if who, ok := request.UserFrom(ctx); ok {
+	if who, ok := actor.User(ctx); ok {
 		approver = who.GetName()
 	}
 	return &intentpb.Command{Operation: &intentpb.Command_Approve{Approve: &intentpb.Approve{
@@ -162,7 +163,7 @@ func (r *mainREST) abort(ctx context.Context, body runtime.Object, object v1alph
 	if len(reason) > maxReason {
 		return nil, r.invalid(s.Name, field.ErrorList{field.TooLong(field.NewPath("reason"), reason, maxReason)})
 	}
-	if who, ok := request.UserFrom(ctx); ok {
+	if who, ok := actor.User(ctx); ok {
 		reason = fmt.Sprintf("by %s: %s", who.GetName(), cmp.Or(reason, "<none>"))
 	}
 	return &intentpb.Command{Operation: &intentpb.Command_Abort{Abort: &intentpb.Abort{

@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
-
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // stampPause records in a new or changed pause of the controllers which user requested it, and when. So no user can
@@ -30,7 +29,7 @@ func changesAnnotation(object, old v1alpha1.Object, name string) bool {
 
 // callerOf returns the name of the user who sent a request.
 func callerOf(ctx context.Context) string {
-	if user, ok := genericapirequest.UserFrom(ctx); ok && user.GetName() != "" {
+	if user, ok := actor.User(ctx); ok && user.GetName() != "" {
 		return user.GetName()
 	}
 	return "unknown"

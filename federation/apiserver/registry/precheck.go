@@ -8,9 +8,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/audit"
-	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 const (
@@ -76,7 +76,7 @@ func (r *mainREST) reportIgnored(ctx context.Context, object runtime.Object, ign
 		return
 	}
 	user := ""
-	if who, ok := request.UserFrom(ctx); ok {
+	if who, ok := actor.User(ctx); ok {
 		user = who.GetName()
 	}
 	r.refs.precheck.Ignored(ctx, object.(*v1alpha1.Switchover), user, ignored)

@@ -8,13 +8,15 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// explainTimes replaces the errors about the times of a shift with those that know its time zone.
+// explainTimes replaces the errors about the times of a shift or a freeze with those that know its time zone.
 func explainTimes(object v1alpha1.Object, errs field.ErrorList) field.ErrorList {
-	shift, ok := object.(*v1alpha1.TrafficShift)
-	if !ok {
-		return errs
+	var better field.ErrorList
+	switch o := object.(type) {
+	case *v1alpha1.TrafficShift:
+		better = v1alpha1.ShiftTimeErrors(o)
+	case *v1alpha1.ChangeFreeze:
+		better = v1alpha1.FreezeTimeErrors(o)
 	}
-	better := v1alpha1.ShiftTimeErrors(shift)
 	if len(better) == 0 {
 		return errs
 	}

@@ -38,6 +38,7 @@ func (strategy) Canonicalize(runtime.Object) {}
 func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 	object := obj.(v1alpha1.Object)
 	object.SetGeneration(1)
+	noteCause(ctx, object, nil)
 	stampPause(ctx, object, nil, time.Now())
 	stampDrain(ctx, object, nil, time.Now())
 	if !s.refs.planted.StatusFromCaller.Active() {
@@ -49,6 +50,7 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 // PrepareForUpdate implements rest.RESTUpdateStrategy. It ignores the status in the request, as Kubernetes does.
 func (s strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	object, was := obj.(v1alpha1.Object), old.(v1alpha1.Object)
+	noteCause(ctx, object, was)
 	stampPause(ctx, object, was, time.Now())
 	stampDrain(ctx, object, was, time.Now())
 	generation := was.GetGeneration()
@@ -74,7 +76,7 @@ func (s strategy) Validate(ctx context.Context, obj runtime.Object) field.ErrorL
 func (s strategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
 	object, was := obj.(v1alpha1.Object), old.(v1alpha1.Object)
 	var errs field.ErrorList
-	for _, err := range v1alpha1.Validate(object) {
+	for _, err := range explainTimes(object, v1alpha1.Validate(object)) {
 		if !strings.HasPrefix(err.Field, "metadata.") {
 			errs = append(errs, err)
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/google/uuid"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // ErrNotWritten means that a Backend didn't apply a command, and never will.
@@ -165,11 +165,8 @@ func (s Intent) Command(ctx context.Context, name string, command *intentpb.Comm
 
 // WithActor gives a command the user of the request in ctx as its actor, and returns it in the form that the view's level allows.
 func WithActor(ctx context.Context, view intent.View, command *intentpb.Command) *intentpb.Command {
-	if who, ok := request.UserFrom(ctx); ok {
-		command.Actor = &intentpb.Actor{User: strings.ToValidUTF8(who.GetName(), "?")}
-		for _, group := range who.GetGroups() {
-			command.Actor.Groups = append(command.Actor.Groups, strings.ToValidUTF8(group, "?"))
-		}
+	if who := actor.From(ctx); who != nil {
+		command.Actor = who
 	}
 	return view.Compatible(command)
 }

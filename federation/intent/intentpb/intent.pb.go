@@ -795,9 +795,14 @@ func (*Command_Resync) isCommand_Operation() {}
 
 // Actor is an authenticated user.
 type Actor struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Groups        []string               `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// user and groups come from the credential, also under impersonation.
+	User   string   `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Groups []string `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
+	// reason is the reason of a decision, or the object's new annotation kubernetes.io/change-cause. It may be empty.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// impersonated is the other user in whose name the request was made, or empty.
+	Impersonated  string `protobuf:"bytes,4,opt,name=impersonated,proto3" json:"impersonated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -844,6 +849,20 @@ func (x *Actor) GetGroups() []string {
 		return x.Groups
 	}
 	return nil
+}
+
+func (x *Actor) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Actor) GetImpersonated() string {
+	if x != nil {
+		return x.Impersonated
+	}
+	return ""
 }
 
 // UpdateStatus is a step of an object of a kind that acts. The leader proposes it, and the rules of the kind check it.
@@ -5756,7 +5775,9 @@ type ChangeRequest struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Order Order                  `protobuf:"varint,2,opt,name=order,proto3,enum=pentad.intent.v1.Order" json:"order,omitempty"`
 	// force carries the request out although a safety rule forbids it.
-	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	// actor is the operator.
+	Actor         *Actor `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5810,6 +5831,13 @@ func (x *ChangeRequest) GetForce() bool {
 		return x.Force
 	}
 	return false
+}
+
+func (x *ChangeRequest) GetActor() *Actor {
+	if x != nil {
+		return x.Actor
+	}
+	return nil
 }
 
 type ChangeResponse struct {
@@ -6073,10 +6101,12 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x122\n" +
 	"\x06resync\x18( \x01(\v2\x18.pentad.intent.v1.ResyncH\x00R\x06resync\x12-\n" +
 	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actorB\v\n" +
-	"\toperation\"3\n" +
+	"\toperation\"o\n" +
 	"\x05Actor\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
-	"\x06groups\x18\x02 \x03(\tR\x06groups\"\xcf\x01\n" +
+	"\x06groups\x18\x02 \x03(\tR\x06groups\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\"\n" +
+	"\fimpersonated\x18\x04 \x01(\tR\fimpersonated\"\xcf\x01\n" +
 	"\fUpdateStatus\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -6442,11 +6472,12 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x0fAnnounceRequest\x120\n" +
 	"\x06server\x18\x01 \x01(\v2\x18.pentad.intent.v1.ServerR\x06server\"J\n" +
 	"\x10AnnounceResponse\x126\n" +
-	"\bstanding\x18\x01 \x01(\x0e2\x1a.pentad.intent.v1.StandingR\bstanding\"h\n" +
+	"\bstanding\x18\x01 \x01(\x0e2\x1a.pentad.intent.v1.StandingR\bstanding\"\x97\x01\n" +
 	"\rChangeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12-\n" +
 	"\x05order\x18\x02 \x01(\x0e2\x17.pentad.intent.v1.OrderR\x05order\x12\x14\n" +
-	"\x05force\x18\x03 \x01(\bR\x05force\"*\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12-\n" +
+	"\x05actor\x18\x04 \x01(\v2\x17.pentad.intent.v1.ActorR\x05actor\"*\n" +
 	"\x0eChangeResponse\x12\x18\n" +
 	"\amessage\x18\x01 \x01(\tR\amessage\"\x10\n" +
 	"\x0eMembersRequest\"J\n" +
@@ -6671,33 +6702,34 @@ var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	26, // 75: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
 	1,  // 76: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
 	2,  // 77: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	83, // 78: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	26, // 79: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	58, // 80: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	60, // 81: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	62, // 82: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	65, // 83: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	70, // 84: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	72, // 85: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	75, // 86: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	77, // 87: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	79, // 88: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	81, // 89: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	59, // 90: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	61, // 91: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	63, // 92: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	66, // 93: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	71, // 94: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	74, // 95: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	76, // 96: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	78, // 97: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	80, // 98: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	82, // 99: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	90, // [90:100] is the sub-list for method output_type
-	80, // [80:90] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	4,  // 78: pentad.intent.v1.ChangeRequest.actor:type_name -> pentad.intent.v1.Actor
+	83, // 79: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	26, // 80: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	58, // 81: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	60, // 82: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	62, // 83: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	65, // 84: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	70, // 85: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	72, // 86: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	75, // 87: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	77, // 88: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	79, // 89: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	81, // 90: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	59, // 91: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	61, // 92: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	63, // 93: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	66, // 94: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	71, // 95: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	74, // 96: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	76, // 97: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	78, // 98: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	80, // 99: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	82, // 100: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	91, // [91:101] is the sub-list for method output_type
+	81, // [81:91] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
