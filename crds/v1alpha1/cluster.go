@@ -75,9 +75,9 @@ type ClusterSpec struct {
 	// +optional
 	// +listType=atomic
 	Gateways []ClusterGateway `json:"gateways,omitempty"`
-	// gatewayTLS asks for mutual TLS at spec.gateways: Optional or Required. Absent: the gateways use no TLS.
+	// gatewayTLS asks for mutual TLS at spec.gateways. Absent: the gateways use no TLS.
 	// +optional
-	GatewayTLS GatewayTLS `json:"gatewayTLS,omitzero"`
+	GatewayTLS *ClusterGatewayTLS `json:"gatewayTLS,omitempty"`
 	// serviceAccounts lets the agent and the relays get their certificates with ServiceAccount tokens. Absent: they need join tokens.
 	// +optional
 	ServiceAccounts *ClusterServiceAccounts `json:"serviceAccounts,omitempty"`
@@ -137,6 +137,7 @@ var clusterKind = &description[*Cluster, ClusterSpec, ClusterStatus]{
 	Ready: clusterReady,
 	Reported: []string{
 		ConditionConnected, ConditionServed, ConditionSourcesRead, ConditionPortsAgree, ConditionPublishesAllowed, ConditionReachedByAll, ConditionAddressesUnique,
+		ConditionGatewaysSecured,
 	},
 
 	Scope: func(s *Scope, c *Cluster, _ Lookup) { s.add(KeyCluster, c.Name) },
@@ -201,6 +202,7 @@ func ValidateClusterUpdate(cluster, old *Cluster) field.ErrorList {
 func validateClusterReferences(cluster, old *Cluster, lookup Lookup) field.ErrorList {
 	errs := validateFullCenter(field.NewPath("spec", "center"), cluster.Spec.Center, "a cluster", lookup)
 	errs = append(errs, validateOwnGateways(field.NewPath("spec", "gateways"), cluster, lookup)...)
+	errs = append(errs, validateOwnGatewayIdentity(field.NewPath("spec", "gatewayTLS", "identity"), cluster, lookup)...)
 	if old != nil {
 		errs = append(errs, validateClusterLabels(field.NewPath("metadata", "labels"), labels.FormatLabels(cluster.Labels),
 			old, cluster, lookup)...)

@@ -90,18 +90,6 @@ type ClusterGateway struct {
 	Port int32 `json:"port"`
 }
 
-// GatewayTLS says whether callers prove their identity to the network gateways of a cluster.
-//
-// +enum
-type GatewayTLS string
-
-const (
-	// GatewayTLSOptional accepts callers with and without mutual TLS. It is the step before Required.
-	GatewayTLSOptional GatewayTLS = "Optional"
-	// GatewayTLSRequired accepts only callers with mutual TLS.
-	GatewayTLSRequired GatewayTLS = "Required"
-)
-
 // ConditionPublishesAllowed is the type of a Cluster's condition that is False while the cluster publishes services or endpoints that
 // spec.allow doesn't allow. They are not used. The condition exists from the first such record on.
 const ConditionPublishesAllowed = "PublishesAllowed"
@@ -159,9 +147,7 @@ func validateMember(spec *field.Path, c *ClusterSpec) field.ErrorList {
 	errs = append(errs, validateAllow(spec.Child("allow"), c.Allow)...)
 	errs = append(errs, validateWorkloads(spec.Child("workloads"), c.Workloads, c.Center)...)
 	errs = append(errs, validateServiceAccounts(spec.Child("serviceAccounts"), c.ServiceAccounts)...)
-	if c.GatewayTLS != "" {
-		errs = append(errs, validateEnum(spec.Child("gatewayTLS"), c.GatewayTLS, GatewayTLSOptional, GatewayTLSRequired)...)
-	}
+	errs = append(errs, validateGatewayTLS(spec.Child("gatewayTLS"), c.GatewayTLS)...)
 	if c.Network != "" {
 		errs = append(errs, validateLabel(spec.Child("network"), c.Network, "office")...)
 	}

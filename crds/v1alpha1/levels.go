@@ -69,7 +69,7 @@ var lateFields = map[string][]lateField{
 		{5, "spec.workloads", func(o Object) bool { return o.(*Estate).Spec.Workloads != nil }},
 	},
 	KindCluster: {
-		{5, "spec.gatewayTLS", func(o Object) bool { return o.(*Cluster).Spec.GatewayTLS != "" }},
+		{5, "spec.gatewayTLS", func(o Object) bool { return o.(*Cluster).Spec.GatewayTLS != nil }},
 		{5, "spec.serviceAccounts", func(o Object) bool { return o.(*Cluster).Spec.ServiceAccounts != nil }},
 		{4, "spec.type: Kubernetes", func(o Object) bool { return o.(*Cluster).Spec.Type == ClusterKubernetes }},
 		{4, "spec.allow", func(o Object) bool { return o.(*Cluster).Spec.Allow != nil }},

@@ -136,6 +136,11 @@ func (in ClusterGateway) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClusterGatewayTLS) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ClusterGatewayTLS"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClusterImports) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ClusterImports"
 }

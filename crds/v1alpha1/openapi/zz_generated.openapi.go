@@ -125,6 +125,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClusterAllow{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ClusterAllow(ref),
 		v1alpha1.ClusterExports{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterExports(ref),
 		v1alpha1.ClusterGateway{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterGateway(ref),
+		v1alpha1.ClusterGatewayTLS{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ClusterGatewayTLS(ref),
 		v1alpha1.ClusterImports{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ClusterImports(ref),
 		v1alpha1.ClusterList{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_ClusterList(ref),
 		v1alpha1.ClusterSelector{}.OpenAPIModelName():                    schema_pentaddev_pentad_crds_v1alpha1_ClusterSelector(ref),
@@ -5571,6 +5572,37 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterGateway(ref common.ReferenceCa
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ClusterGatewayTLS(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClusterGatewayTLS asks for mutual TLS at the network gateways of a cluster.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"mode": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mode is Accept, Prefer or Require. While calls cross the gateways, change it by one step at a time, in this order or backwards.\n\nPossible enum values:\n - `\"Accept\"` lets the gateways take mutual TLS. Callers don't use it yet.\n - `\"Prefer\"` makes callers use mutual TLS. The gateways still take calls without it, and log them.\n - `\"Require\"` makes the gateways refuse calls without a certificate.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Accept", "Prefer", "Require"},
+						},
+					},
+					"identity": {
+						SchemaProps: spec.SchemaProps{
+							Description: "identity is the workload in the gateways' certificates, such as workload/gateway-hz-a. The cluster's instances believe what this workload says about its callers, so nothing else may use it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"mode", "identity"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_ClusterImports(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5901,11 +5933,8 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref common.ReferenceCallb
 					},
 					"gatewayTLS": {
 						SchemaProps: spec.SchemaProps{
-							Description: "gatewayTLS asks for mutual TLS at spec.gateways: Optional or Required. Absent: the gateways use no TLS.\n\nPossible enum values:\n - `\"Optional\"` accepts callers with and without mutual TLS. It is the step before Required.\n - `\"Required\"` accepts only callers with mutual TLS.",
-							Default:     "",
-							Type:        []string{"string"},
-							Format:      "",
-							Enum:        []interface{}{"Optional", "Required"},
+							Description: "gatewayTLS asks for mutual TLS at spec.gateways. Absent: the gateways use no TLS.",
+							Ref:         ref(v1alpha1.ClusterGatewayTLS{}.OpenAPIModelName()),
 						},
 					},
 					"serviceAccounts": {
@@ -5919,7 +5948,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterSpec(ref common.ReferenceCallb
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.ClusterAllow{}.OpenAPIModelName(), v1alpha1.ClusterExports{}.OpenAPIModelName(), v1alpha1.ClusterGateway{}.OpenAPIModelName(), v1alpha1.ClusterImports{}.OpenAPIModelName(), v1alpha1.ClusterServiceAccounts{}.OpenAPIModelName(), v1alpha1.ClusterWorkload{}.OpenAPIModelName(), v1alpha1.OnSilence{}.OpenAPIModelName()},
+			v1alpha1.ClusterAllow{}.OpenAPIModelName(), v1alpha1.ClusterExports{}.OpenAPIModelName(), v1alpha1.ClusterGateway{}.OpenAPIModelName(), v1alpha1.ClusterGatewayTLS{}.OpenAPIModelName(), v1alpha1.ClusterImports{}.OpenAPIModelName(), v1alpha1.ClusterServiceAccounts{}.OpenAPIModelName(), v1alpha1.ClusterWorkload{}.OpenAPIModelName(), v1alpha1.OnSilence{}.OpenAPIModelName()},
 	}
 }
 
