@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/client-go/rest"
 
@@ -13,8 +14,10 @@ import (
 
 // Rights says who the caller is, and what the servers let it do.
 type Rights struct {
-	User  string
-	rules []rule
+	User string
+	// Limited says that some rights apply only to the objects of the caller's teams. Client.Can answers for one object.
+	Limited bool
+	rules   []rule
 }
 
 type rule struct{ Verbs, APIGroups, Resources []string }
@@ -36,19 +39,35 @@ func (c *Client) Rights(ctx context.Context) (*Rights, error) {
 		Status struct {
 			UserInfo      struct{ Username string }
 			ResourceRules []rule
+			Incomplete    bool
 		}
 	}
 	for _, path := range []string{"authentication.k8s.io/v1/selfsubjectreviews", "authorization.k8s.io/v1/selfsubjectrulesreviews"} {
-		err := c.call(ctx, repeatable, func(ctx context.Context, r rest.Interface) error {
-			data, err := page(r.Post().AbsPath("/apis", path).SetHeader("Content-Type", "application/json").Body([]byte("{}")).DoRaw(ctx))
-			if err != nil {
-				return err
-			}
-			return json.Unmarshal(data, &review)
-		})
-		if err != nil {
+		if err := c.review(ctx, path, []byte("{}"), &review); err != nil {
 			return nil, fmt.Errorf("read the caller's rights: %w", err)
 		}
 	}
-	return &Rights{User: review.Status.UserInfo.Username, rules: review.Status.ResourceRules}, nil
+	return &Rights{User: review.Status.UserInfo.Username, Limited: review.Status.Incomplete, rules: review.Status.ResourceRules}, nil
+}
+
+// Can asks what `kubectl auth can-i` asks about one object. verb and resource are as in Rights.Allow. It needs no leader.
+func (c *Client) Can(ctx context.Context, verb, resource, name string) (bool, error) {
+	plural, action, _ := strings.Cut(resource, "/")
+	asked := map[string]string{"group": v1alpha1.GroupName, "verb": verb, "resource": plural, "subresource": action, "name": name}
+	body, _ := json.Marshal(map[string]any{"spec": map[string]any{"resourceAttributes": asked}}) // strings can always be encoded
+	var review struct{ Status struct{ Allowed bool } }
+	if err := c.review(ctx, "authorization.k8s.io/v1/selfsubjectaccessreviews", body, &review); err != nil {
+		return false, fmt.Errorf("read the caller's rights for %s %q: %w", plural, name, err)
+	}
+	return review.Status.Allowed, nil
+}
+
+func (c *Client) review(ctx context.Context, path string, body []byte, into any) error {
+	return c.call(ctx, repeatable, func(ctx context.Context, r rest.Interface) error {
+		data, err := page(r.Post().AbsPath("/apis", path).SetHeader("Content-Type", "application/json").Body(body).DoRaw(ctx))
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(data, into)
+	})
 }

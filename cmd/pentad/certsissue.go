@@ -89,7 +89,7 @@ with --renew the command makes a new file for the same groups.`,
 	}
 	cmd.Flags().StringArrayVar(&f.groups, "group", nil, "the `group` that grants rights to the operator: "+apiserver.AdminGroup+" everything, "+
 		apiserver.ViewerGroup+" read, "+apiserver.TeamPrefix+"SERVICE read and write that service's policy ("+apiserver.TeamPrefix+
-		"*.NAMESPACE: all policies of a namespace); may be repeated")
+		"*.NAMESPACE: all policies of a namespace), team:NAME or oidc:NAME the roles that Tenants and the Estate give it; may be repeated")
 	return cmd
 }
 

@@ -406,7 +406,8 @@ func ownerOf(cert *x509.Certificate) (owner string, wrong []string) {
 	case err != nil:
 		return fmt.Sprintf("%q, which is not an identity of Pentad", cert.Subject.CommonName), []string{err.Error()}
 	case id.Role == identity.RoleOperator && len(groups) == 0:
-		wrong = []string{fmt.Sprintf("its O is %q: the API grants rights only to %s, %s and %sSERVICE", cert.Subject.Organization, apiserver.AdminGroup, apiserver.ViewerGroup,
+		wrong = []string{fmt.Sprintf("its O is %q: the API grants rights only to %s, %s and %sSERVICE, unless a Tenant or the Estate lists the group",
+			cert.Subject.Organization, apiserver.AdminGroup, apiserver.ViewerGroup,
 			apiserver.TeamPrefix)}
 	case id.Role == identity.RoleOperator:
 		return fmt.Sprintf("operator %s, group %s", id.Name, strings.Join(groups, ", ")), nil

@@ -46,6 +46,10 @@ type RemovalSpec struct {
 	UID string `json:"uid"`
 	// after is when the objects go.
 	After metav1.Time `json:"after"`
+	// namespaces were the namespaces of its resources. They decide the Removal's Tenant. Empty: it also had cluster-wide resources.
+	// +optional
+	// +listType=set
+	Namespaces []string `json:"namespaces,omitempty"`
 	// deletion was its spec.deletion.
 	// +optional
 	Deletion Deletion `json:"deletion,omitzero"`

@@ -71,7 +71,7 @@ func (s *Scope) addMoves(lookup Lookup, moves []Move, plan []PlannedMove, stores
 	}
 }
 
-// addSwitchover adds what the spec names and what the plan moves. The plan may have more, such as other units on a store that moves.
+// addSwitchover adds what the spec names and what the plan moves. A new Switchover has no plan yet.
 func (s *Scope) addSwitchover(o *Switchover, lookup Lookup) {
 	spec := &o.Spec
 	wide := spec.Evacuate != nil || spec.ReturnToBaseline
@@ -83,9 +83,19 @@ func (s *Scope) addSwitchover(o *Switchover, lookup Lookup) {
 	s.addMoves(lookup, spec.Moves, o.Status.Plan, o.Status.StorePlan)
 	s.add(KeyStore, spec.WithoutStandby...)
 	for _, store := range spec.Stores {
-		s.add(KeyStore, store.Store)
+		s.addMovedStore(lookup, store.Store)
 	}
 	s.addSuperseded(lookup, spec.Supersedes)
+}
+
+// addMovedStore adds a store and the Unitization that uses it, whose shards are frozen while the primary moves.
+func (s *Scope) addMovedStore(lookup Lookup, name string) {
+	s.add(KeyStore, name)
+	for u := range lookup.Unitizations() {
+		if slices.ContainsFunc(u.Spec.Units, func(unit Unit) bool { return unit.Store == name }) {
+			s.addUnitization(u, lookup)
+		}
+	}
 }
 
 func (s *Scope) addSuperseded(lookup Lookup, name string) {
@@ -104,11 +114,12 @@ func (s *Scope) addShift(shift *TrafficShift, lookup Lookup) {
 func (s *Scope) addApplication(app *Application, lookup Lookup) {
 	for _, r := range app.Spec.ResourceNames() {
 		switch {
-		case r.Group == "" && r.Kind == "Namespace":
+		case r.Group == "" && r.Kind == "Namespace": // its labels decide what pods may do to their nodes
 			s.add(KeyNamespace, r.Name)
+			s.Shared = r.Shown() + ", which is cluster-wide"
 		case r.Namespace == "": // it may be cluster-scoped, and has the environment of the clusters
 			s.Shared = r.Shown() + ", which has no namespace"
-		default:
+		default: // agents refuse a cluster-wide object that names a namespace
 			s.add(KeyNamespace, r.Namespace)
 		}
 	}
@@ -124,6 +135,7 @@ func (s *Scope) addApplicationNamed(lookup Lookup, name string) {
 }
 
 func (s *Scope) addRemoval(r *Removal, _ Lookup) {
+	s.add(KeyNamespace, r.Spec.Namespaces...)
 	s.add(KeyCluster, slices.Concat(r.Status.Waiting, r.Status.Removing)...)
 }
 

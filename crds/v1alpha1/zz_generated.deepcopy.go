@@ -3261,6 +3261,11 @@ func (in *RemovalList) DeepCopyObject() runtime.Object {
 func (in *RemovalSpec) DeepCopyInto(out *RemovalSpec) {
 	*out = *in
 	in.After.DeepCopyInto(&out.After)
+	if in.Namespaces != nil {
+		in, out := &in.Namespaces, &out.Namespaces
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	return
 }
 

@@ -13,6 +13,7 @@ import (
 func TestARollingUpgradeLosesNoWrite(t *testing.T) {
 	e := start(t)
 	e.thereAndBack()
+	rightsAreKept := e.issueCertificates()
 	e.beginShift()
 	e.replaceServers(e.today, "hz-a", "sh-a")
 	e.works()
@@ -21,6 +22,7 @@ func TestARollingUpgradeLosesNoWrite(t *testing.T) {
 	e.replaceAgents(e.today)
 	e.levelReaches(level.Known)
 	e.endShift()
+	rightsAreKept()
 	e.works()
 	e.calls.goOn()
 	primaries := e.stopWorkloads()

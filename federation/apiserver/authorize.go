@@ -2,42 +2,149 @@ package apiserver
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"path"
 	"slices"
 	"strings"
+	"time"
 
-	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/filters"
+	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// These groups have rights, in addition to those of teams (TeamPrefix). Groups are the organizations (O) of client
-// certificates.
+// These groups always have rights, as teams do (TeamPrefix). Other groups get roles from the Estate and from Tenants.
 const (
 	// AdminGroup may do everything, and may impersonate other users. The audit log then contains both names.
-	AdminGroup = "pentad:admins"
+	AdminGroup = v1alpha1.AdminGroup
 	// ViewerGroup may read everything.
-	ViewerGroup = "pentad:viewers"
+	ViewerGroup = v1alpha1.ViewerGroup
 )
 
-// authorize grants rights by group. Any user with a valid certificate may read their own name, groups and rights, and
-// the description of the API. It is an authorizer.AuthorizerFunc.
-func authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+// recheckEvery is how often a long request, such as a watch, is authorized again.
+const recheckEvery = 2 * time.Second
+
+// access decides what users may do. It reads only this server's replica, so it also works without a quorum.
+//
+// A write is checked twice. authorize sees only the URL, and asks whether the user has the role anywhere. authorizeWrite sees the objects,
+// and asks whether the user has it for them.
+type access struct{ backend Backend }
+
+func (c access) lookup() v1alpha1.Lookup { return c.backend.State().View().Lookup() }
+
+// authorize is an authorizer.AuthorizerFunc. Any authenticated user may read their own name, groups and rights, and the description of the API.
+func (c access) authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+	if err := checkRequest(c.lookup(), a); err != nil {
+		return authorizer.DecisionDeny, explainRefusal(err, a.GetUser().GetName()).Error(), nil
+	}
+	return authorizer.DecisionAllow, "", nil
+}
+
+func explainRefusal(err error, user string) error {
+	return fmt.Errorf("%w. `kubectl auth whoami` shows the groups and roles of %q", err, user)
+}
+
+func checkRequest(lookup v1alpha1.Lookup, a authorizer.Attributes) error {
 	groups := a.GetUser().GetGroups()
 	switch {
-	case slices.Contains(groups, AdminGroup), openToAll(a):
-		return authorizer.DecisionAllow, "", nil
-	case (slices.Contains(groups, ViewerGroup) || slices.ContainsFunc(groups, isTeam)) && reads(a):
-		return authorizer.DecisionAllow, "", nil
-	case slices.ContainsFunc(groups, isTeam) && writesPolicy(a):
-		return authorizer.DecisionAllow, "policies of the team's own services", nil // ownPolicies refuses the policies of other services
+	case v1alpha1.HasEstateRole(lookup, groups, v1alpha1.RoleAdmin), openToAll(a):
+		return nil
+	case reads(a):
+		return checkRead(lookup, a)
 	}
-	return authorizer.DecisionDeny, fmt.Sprintf("reading requires group %s, and everything else group %s, except a team's own policies "+
-		"(group %sSERVICE). Groups are the O fields of the client certificate: %q has %q", ViewerGroup, AdminGroup, TeamPrefix,
-		a.GetUser().GetName(), groups), nil
+	role := roleFor(a)
+	switch {
+	case role == v1alpha1.RoleAdmin:
+		return fmt.Errorf("this requires the role admin in the Estate, or group %s: neither Tenants nor the groups %s* allow it", AdminGroup, TeamPrefix)
+	case v1alpha1.HasRoleAnywhere(lookup, groups, role), requestedKind(a) == v1alpha1.KindServicePolicy && slices.ContainsFunc(groups, isTeam):
+		return nil
+	}
+	return fmt.Errorf("this requires the role %s in a Tenant or in the Estate, or group %s", role, AdminGroup)
+}
+
+func checkRead(lookup v1alpha1.Lookup, a authorizer.Attributes) error {
+	groups := a.GetUser().GetGroups()
+	if v1alpha1.HasEstateRole(lookup, groups, v1alpha1.RoleViewer) {
+		return nil
+	}
+	under := func(prefix string) bool { return strings.HasPrefix(path.Clean(a.GetPath()), prefix) }
+	switch team := slices.ContainsFunc(groups, isTeam); {
+	case under("/pentad/backup"), under("/v1/audit"), under("/pentad/tokens") && !team:
+		return errors.New("this requires a role in the Estate, or group " + ViewerGroup + " or " + AdminGroup)
+	case team:
+		return nil
+	case !v1alpha1.HasRoleAnywhere(lookup, groups, v1alpha1.RoleViewer):
+		return errors.New("reading requires a role in a Tenant or in the Estate, or group " + ViewerGroup + " or " + AdminGroup)
+	case a.GetSubresource() == proxySubresource:
+		return checkProxied(lookup, a)
+	}
+	return nil
+}
+
+// writeVerbs returns the verbs that write one object. Only admins may delete a collection.
+func writeVerbs() []string { return []string{"create", "update", "patch", "delete"} }
+
+// requestedKind returns the kind that a request is about, or an empty string.
+func requestedKind(a authorizer.Attributes) string {
+	if !a.IsResourceRequest() || a.GetAPIGroup() != v1alpha1.GroupName {
+		return ""
+	}
+	return kindOf(a.GetResource())
+}
+
+// roleFor returns the role for a request that isn't a read.
+func roleFor(a authorizer.Attributes) v1alpha1.Role {
+	kind, action := requestedKind(a), a.GetSubresource()
+	if kind == "" || !slices.Contains(writeVerbs(), a.GetVerb()) ||
+		action != "" && (a.GetVerb() != "create" || v1alpha1.Describe(kind).Decisions()[action] == nil) {
+		return v1alpha1.RoleAdmin
+	}
+	return roleToWrite(kind, action)
+}
+
+// roleToWrite returns the role that posts an action of a kind. Without an action, it returns the role that writes the objects.
+func roleToWrite(kind, action string) v1alpha1.Role {
+	switch {
+	case action == v1alpha1.EstateBreakGlass:
+		return v1alpha1.RoleResponder
+	case action != "", kind == v1alpha1.KindSwitchover, kind == v1alpha1.KindTrafficShift, kind == v1alpha1.KindRecovery:
+		return v1alpha1.RoleOperator
+	case kind == v1alpha1.KindServicePolicy, kind == v1alpha1.KindApplication, kind == v1alpha1.KindUnitization:
+		return v1alpha1.RoleEditor
+	}
+	return v1alpha1.RoleAdmin
+}
+
+// endWithRole ends a long request after its user has lost the role for it.
+func (c access) endWithRole(long request.LongRunningRequestCheck, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if info, ok := request.RequestInfoFrom(r.Context()); ok && long(r, info) {
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			r = r.WithContext(ctx)
+			go func() {
+				defer cancel()
+				c.whileAllowed(ctx)
+			}()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// whileAllowed returns when the request in ctx has ended, or would be refused.
+func (c access) whileAllowed(ctx context.Context) {
+	for a, err := filters.GetAuthorizerAttributes(ctx); err == nil; err = checkRequest(c.lookup(), a) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(recheckEvery):
+		}
+	}
 }
 
 func reads(a authorizer.Attributes) bool {
@@ -67,34 +174,4 @@ func openToAll(a authorizer.Attributes) bool {
 
 func openPaths() []string {
 	return []string{"/api", "/api/*", "/apis", "/apis/*", "/openapi/*", "/version", "/healthz", "/livez", "/readyz"}
-}
-
-// rights returns the rights that authorize grants to a user, for kubectl auth can-i --list.
-func rights(who user.Info) ([]authorizationv1.ResourceRule, []authorizationv1.NonResourceRule) {
-	all := []string{"*"}
-	groups := who.GetGroups()
-	if slices.Contains(groups, AdminGroup) {
-		return []authorizationv1.ResourceRule{{Verbs: all, APIGroups: all, Resources: all}},
-			[]authorizationv1.NonResourceRule{{Verbs: all, NonResourceURLs: all}}
-	}
-	resources := []authorizationv1.ResourceRule{
-		{Verbs: []string{"create"}, APIGroups: reviewAPIGroups(), Resources: selfReviews()},
-	}
-	paths := openPaths()
-	team := slices.ContainsFunc(groups, isTeam)
-	if team {
-		resources = append(resources, authorizationv1.ResourceRule{
-			Verbs: teamVerbs(), APIGroups: []string{v1alpha1.GroupName}, Resources: []string{policies()},
-		})
-	}
-	if team || slices.Contains(groups, ViewerGroup) {
-		verbs := []string{"get", "list", "watch"}
-		resources = append(resources, authorizationv1.ResourceRule{
-			Verbs: verbs, APIGroups: []string{v1alpha1.GroupName}, Resources: all,
-		}, authorizationv1.ResourceRule{
-			Verbs: verbs, APIGroups: []string{corev1.GroupName}, Resources: []string{eventsResource},
-		})
-		paths = all
-	}
-	return resources, []authorizationv1.NonResourceRule{{Verbs: []string{"get", "head"}, NonResourceURLs: paths}}
 }

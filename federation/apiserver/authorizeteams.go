@@ -1,8 +1,6 @@
 package apiserver
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,8 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
-	"k8s.io/apiserver/pkg/admission"
-	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -21,13 +18,17 @@ import (
 // such as payments.shop, but not a.b.shop.
 const TeamPrefix = "pentad:owners:"
 
-// ValidateGroup returns an error for a group without rights.
+// ValidateGroup returns an error for a group that has no rights, and is not named like a member of a Tenant. It is probably a typing error.
 func ValidateGroup(group string) error {
+	if prefix, name, _ := strings.Cut(group, ":"); (prefix == "team" || prefix == "oidc") && name != "" {
+		return v1alpha1.ValidateGroupName(field.NewPath("group"), group).ToAggregate()
+	}
 	if group == AdminGroup || group == ViewerGroup || services(group) != "" {
 		return nil
 	}
 	return fmt.Errorf("%q must be %s (may do everything), %s (may read everything), %sSERVICE (may also write the policy of that "+
-		"service), or %s*.NAMESPACE (may also write the policy of each service in the namespace)", group, AdminGroup, ViewerGroup, TeamPrefix, TeamPrefix)
+		"service), %s*.NAMESPACE (may also write the policy of each service in the namespace), "+
+		"or team:NAME or oidc:NAME (has the roles that Tenants and the Estate give it)", group, AdminGroup, ViewerGroup, TeamPrefix, TeamPrefix)
 }
 
 // services returns what a team owns: the name of a service, or "*." and a namespace. It is empty for every other group.
@@ -51,61 +52,31 @@ func owns(group, service string) bool {
 	return owned != "" && owned == service
 }
 
-// teamVerbs returns what teams may do with the policies of their own services.
-func teamVerbs() []string { return []string{"create", "update", "patch", "delete"} }
-
-func policies() string { return v1alpha1.Describe(v1alpha1.KindServicePolicy).Called().Plural }
-
-// writesPolicy reports whether a request writes one ServicePolicy. Only the stored object says which service it belongs
-// to, and ownPolicies checks that.
-func writesPolicy(a authorizer.Attributes) bool {
-	return a.IsResourceRequest() && a.GetAPIGroup() == v1alpha1.GroupName && a.GetResource() == policies() && a.GetSubresource() == "" &&
-		slices.Contains(teamVerbs(), a.GetVerb())
-}
-
-// ownPolicies refuses the changes of a team to policies of services that it doesn't own. The storage calls it with both
-// the old and the new object, so neither a race nor a change of spec.service can avoid the check.
-type ownPolicies struct{}
-
-var _ admission.ValidationInterface = ownPolicies{}
-
-// Handles implements admission.Interface.
-func (ownPolicies) Handles(admission.Operation) bool { return true }
-
-// Validate implements admission.ValidationInterface.
-func (ownPolicies) Validate(_ context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
-	groups := a.GetUserInfo().GetGroups()
-	if slices.Contains(groups, AdminGroup) || a.GetResource().Group != v1alpha1.GroupName {
+// checkTeam returns an error unless one of the groups may write the policy of a service.
+func checkTeam(groups []string, service string) error {
+	if slices.ContainsFunc(groups, func(group string) bool { return owns(group, service) }) {
 		return nil
 	}
-	for _, object := range []runtime.Object{a.GetOldObject(), a.GetObject()} {
-		if object == nil {
-			continue
-		}
-		policy, ok := object.(*v1alpha1.ServicePolicy)
-		if !ok {
-			return admission.NewForbidden(a, errors.New("teams may write only service policies"))
-		}
-		service := policy.Spec.Service
-		if !slices.ContainsFunc(groups, func(group string) bool { return owns(group, service) }) {
-			return admission.NewForbidden(a, fmt.Errorf("spec.service: %q does not belong to your team: writing its policy requires group %s%s or %s, but %q has %q",
-				service, TeamPrefix, service, AdminGroup, a.GetUserInfo().GetName(), groups))
-		}
+	return fmt.Errorf("spec.service: %q does not belong to your team: writing its policy requires the role editor for it, or group %s%s or %s",
+		service, TeamPrefix, service, AdminGroup)
+}
+
+// checkPolicyLimits refuses the changes of a policy that concern other teams, and so need an admin. Either object may be nil.
+func checkPolicyLimits(object, old runtime.Object) error {
+	if now := gatewayOf(object); now != nil && !equality.Semantic.DeepEqual(now, gatewayOf(old)) {
+		return fmt.Errorf("spec.gateway: opening %q to requests from outside requires group %s: editors and the groups %s* may only keep or remove this field",
+			now.Hosts, AdminGroup, TeamPrefix)
 	}
-	if now := gatewayOf(a.GetObject()); now != nil && !equality.Semantic.DeepEqual(now, gatewayOf(a.GetOldObject())) {
-		return admission.NewForbidden(a, fmt.Errorf("spec.gateway: opening %q to requests from outside requires group %s: the groups %s* may only keep or remove this field",
-			now.Hosts, AdminGroup, TeamPrefix))
-	}
-	for _, service := range mirrorsOf(a.GetObject()) {
-		if !slices.Contains(mirrorsOf(a.GetOldObject()), service) {
-			return admission.NewForbidden(a, fmt.Errorf("spec.routes: sending copies of calls to %q requires group %s: the groups %s* may only keep or remove such a mirror",
-				service, AdminGroup, TeamPrefix))
+	for _, service := range mirrorsOf(object) {
+		if !slices.Contains(mirrorsOf(old), service) {
+			return fmt.Errorf("spec.routes: sending copies of calls to %q requires group %s: editors and the groups %s* may only keep or remove such a mirror",
+				service, AdminGroup, TeamPrefix)
 		}
 	}
 	// No importance means the highest one, so removing it needs an admin too, and so does deleting the policy.
-	if !equality.Semantic.DeepEqual(importancesOf(a.GetObject()), importancesOf(a.GetOldObject())) {
-		return admission.NewForbidden(a, fmt.Errorf("spec.importance: deciding which calls are shed first requires group %s: the groups %s* must keep this field, "+
-			"and the match and the importance of routes that have one", AdminGroup, TeamPrefix))
+	if !equality.Semantic.DeepEqual(importancesOf(object), importancesOf(old)) {
+		return fmt.Errorf("spec.importance: deciding which calls are shed first requires group %s: editors and the groups %s* must keep this field, "+
+			"and the match and the importance of routes that have one", AdminGroup, TeamPrefix)
 	}
 	return nil
 }

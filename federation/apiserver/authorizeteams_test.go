@@ -80,6 +80,7 @@ func TestATeamWritesOnlyThePoliciesOfItsServices(t *testing.T) {
 func TestAGroupGivesRightsOrIsRefused(t *testing.T) {
 	for group, right := range map[string]bool{
 		AdminGroup: true, ViewerGroup: true, TeamPrefix + "orders": true, TeamPrefix + "payments.shop": true, TeamPrefix + "*.shop": true,
+		"team:shop": true, "oidc:Shop on/call": true, "team:": false, "oidc:a\n": false,
 		"": false, "admins": false, TeamPrefix: false, TeamPrefix + "*": false, TeamPrefix + "*.": false, TeamPrefix + "a*": false,
 		TeamPrefix + "*.*": false, TeamPrefix + "Orders": false,
 	} {

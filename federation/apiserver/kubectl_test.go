@@ -191,7 +191,7 @@ func TestKubectlShowsHelpfulErrors(t *testing.T) {
 	k.run("apply -f bad.yaml", 1, `spec.region: Invalid value: "Hang Zhou"`, `spec.role: Unsupported value: "Boss"`)
 	k.run("apply -f nowhere.yaml", 1, `spec.center: Not found: "nope": must be the name of a declared Center`)
 	k.run("apply --dry-run=server -f nowhere.yaml", 0, "Warning: spec.center: nope is not declared yet")
-	k.run("--context viewer delete center x", 1, "everything else group pentad:admins")
+	k.run("--context viewer delete center x", 1, "in the Estate, or group pentad:admins")
 	k.run("get pentad", 0, "No resources found")
 
 	e.set(func(e *estate) { e.refuse = ErrNoQuorum })
@@ -245,7 +245,7 @@ func TestKubectlAndUnits(t *testing.T) {
 	hash := k.out("get so evacuate-hangzhou -o jsonpath={.status.planHash}")
 	k.write("approval.json", `{"apiVersion":"pentad.dev/v1alpha1","kind":"SwitchoverApproval","planHash":"`+hash+`"}`)
 	const approve = " create --raw /apis/pentad.dev/v1alpha1/switchovers/evacuate-hangzhou/approve -f approval.json"
-	k.run("--context viewer"+approve, 1, "everything else group pentad:admins")
+	k.run("--context viewer"+approve, 1, "in the Estate, or group pentad:admins")
 	k.run("--context viewer auth can-i create switchovers/approve", 1, "no")
 	k.run("--context follower"+approve, 0, `"approvedBy":"admin"`)
 	k.run("get uz", 0, "evacuate-hangzhou")

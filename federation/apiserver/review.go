@@ -61,7 +61,7 @@ func reviewAPIGroups() []string {
 	return []string{authenticationv1.GroupName, authorizationv1.GroupName}
 }
 
-func reviewGroups(scheme *runtime.Scheme, codecs serializer.CodecFactory) []*genericserver.APIGroupInfo {
+func (c access) reviewGroups(scheme *runtime.Scheme, codecs serializer.CodecFactory) []*genericserver.APIGroupInfo {
 	group := func(version schema.GroupVersion, resources map[string]registryrest.Storage) *genericserver.APIGroupInfo {
 		info := genericserver.NewDefaultAPIGroupInfo(version.Group, scheme, runtime.NewParameterCodec(scheme), codecs)
 		info.VersionedResourcesStorageMap[version.Version] = resources
@@ -69,31 +69,35 @@ func reviewGroups(scheme *runtime.Scheme, codecs serializer.CodecFactory) []*gen
 	}
 	return []*genericserver.APIGroupInfo{
 		group(authenticationv1.SchemeGroupVersion, map[string]registryrest.Storage{
-			"selfsubjectreviews": subjectReview(),
+			"selfsubjectreviews": c.subjectReview(),
 		}),
 		group(authorizationv1.SchemeGroupVersion, map[string]registryrest.Storage{
-			"selfsubjectaccessreviews": accessReview(), "selfsubjectrulesreviews": rulesReview(),
+			"selfsubjectaccessreviews": c.accessReview(), "selfsubjectrulesreviews": c.rulesReview(),
 		}),
 	}
 }
 
-func subjectReview() review {
+func (c access) subjectReview() review {
 	return review{
 		singular: "selfsubjectreview",
 		object:   func() runtime.Object { return &authenticationv1.SelfSubjectReview{} },
 		answer: func(_ context.Context, who user.Info, obj runtime.Object) error {
 			info := &obj.(*authenticationv1.SelfSubjectReview).Status.UserInfo
 			info.Username, info.UID, info.Groups = who.GetName(), who.GetUID(), who.GetGroups()
+			info.Extra = nil
+			if roles := rolesOf(c.lookup(), who.GetGroups()); len(roles) > 0 {
+				info.Extra = map[string]authenticationv1.ExtraValue{rolesExtra: roles}
+			}
 			return nil
 		},
 	}
 }
 
-func accessReview() review {
+func (c access) accessReview() review {
 	return review{
 		singular: "selfsubjectaccessreview",
 		object:   func() runtime.Object { return &authorizationv1.SelfSubjectAccessReview{} },
-		answer: func(ctx context.Context, who user.Info, obj runtime.Object) error {
+		answer: func(_ context.Context, who user.Info, obj runtime.Object) error {
 			review := obj.(*authorizationv1.SelfSubjectAccessReview)
 			asked := authorizer.AttributesRecord{User: who}
 			switch resource, path := review.Spec.ResourceAttributes, review.Spec.NonResourceAttributes; {
@@ -107,22 +111,21 @@ func accessReview() review {
 			default:
 				return apierrors.NewBadRequest("spec: must have resourceAttributes or nonResourceAttributes")
 			}
-			decision, reason, err := authorize(ctx, asked)
-			review.Status.Allowed = decision == authorizer.DecisionAllow
-			review.Status.Denied = decision == authorizer.DecisionDeny
-			review.Status.Reason = reason
-			return err
+			review.Status = authorizationv1.SubjectAccessReviewStatus{Allowed: true}
+			if err := c.can(asked); err != nil {
+				review.Status = authorizationv1.SubjectAccessReviewStatus{Denied: true, Reason: err.Error()}
+			}
+			return nil
 		},
 	}
 }
 
-func rulesReview() review {
+func (c access) rulesReview() review {
 	return review{
 		singular: "selfsubjectrulesreview",
 		object:   func() runtime.Object { return &authorizationv1.SelfSubjectRulesReview{} },
 		answer: func(_ context.Context, who user.Info, obj runtime.Object) error {
-			status := &obj.(*authorizationv1.SelfSubjectRulesReview).Status
-			status.ResourceRules, status.NonResourceRules = rights(who)
+			obj.(*authorizationv1.SelfSubjectRulesReview).Status = rights(c.lookup(), who)
 			return nil
 		},
 	}

@@ -67,13 +67,13 @@ func New(cfg Config) (*Server, error) {
 	generic.ShutdownTimeout = shutdownTimeout
 	kinds, err := registry.New(registry.Config{
 		Scheme: scheme, Codecs: codecs, Backend: cfg.Backend, Permits: cfg.Permits, Services: cfg.Services, DataPlanes: cfg.DataPlanes,
-		Precheck: cfg.Precheck, Planted: cfg.planted,
+		Authorize: access{cfg.Backend}.authorizeWrite, Precheck: cfg.Precheck, Planted: cfg.planted,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)
 	}
 	parameters := runtime.NewParameterCodec(scheme)
-	groups := reviewGroups(scheme, codecs)
+	groups := access{cfg.Backend}.reviewGroups(scheme, codecs)
 	pentad := genericserver.NewDefaultAPIGroupInfo(v1alpha1.GroupName, scheme, parameters, codecs)
 	pentad.VersionedResourcesStorageMap[v1alpha1.GroupVersion.Version] = kinds
 	if err := generic.InstallAPIGroups(append(groups, &pentad)...); err != nil {
@@ -114,7 +114,8 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	c.ExternalAddress = cfg.Listener.Addr().String()
 	c.Authentication.Authenticator = group.NewAuthenticatedGroupAdder(newCachingAuthenticator(
 		requestx509.NewDynamic(credentials.VerifyOptions, requestx509.CommonNameUserConversion), credentials.authorities))
-	c.Authorization.Authorizer = authorizer.AuthorizerFunc(authorize)
+	roles := access{cfg.Backend}
+	c.Authorization.Authorizer = authorizer.AuthorizerFunc(roles.authorize)
 	// The library requires a client configuration for the server itself. It has no token and so grants no rights, and
 	// Pentad doesn't use it.
 	c.LoopbackClientConfig = &rest.Config{Host: "https://" + c.ExternalAddress}
@@ -138,14 +139,13 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	}
 	c.FlowControl = nil // use plain limits for the number of running requests
 	c.StorageObjectCountTracker = nil
-	c.AdmissionControl = ownPolicies{}
 	c.EnableProfiling = false
 	c.MaxRequestBodyBytes = maxBody
 	c.JSONPatchMaxCopyBytes = maxBody
 	c.ShutdownWatchTerminationGracePeriod = watchDrain
 	c.BuildHandlerChainFunc = func(api http.Handler, c *genericserver.Config) http.Handler {
 		c.Authentication.Authenticator = actor.Remember(c.Authentication.Authenticator)
-		api = proxyToClusters(cfg.Proxy, api)
+		api = roles.endWithRole(c.LongRunningFunc, roles.proxyToClusters(cfg.Proxy, api))
 		inner := admitRequests(cfg.Admit, codecs, answerVersion(cfg.Version, refuseInvalidTimes(codecs, refuseOwned(codecs, api))))
 		return endWithCertificate(actor.Track(genericserver.DefaultBuildHandlerChain(inner, c)))
 	}

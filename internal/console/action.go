@@ -56,7 +56,7 @@ func (a action) ask(w http.ResponseWriter, v *view) {
 }
 
 func (a action) open(v *view) (*confirmation, error) {
-	if err := v.refusal(a); err != nil {
+	if err := v.refusal(a, v.request.PathValue("name")); err != nil {
 		return nil, err
 	}
 	// A closed tab must not interrupt a change. The client has its own time limit.
@@ -115,9 +115,9 @@ func (v *view) rights() *client.Rights {
 }
 
 // refusal says why an action can't work now. If the rights are unknown, it leaves the decision to the API.
-func (v *view) refusal(a action) error {
+func (v *view) refusal(a action, name string) error {
 	switch rights := v.rights(); {
-	case rights != nil && !rights.Allow(a.verb, a.resource):
+	case rights != nil && (!rights.Allow(a.verb, a.resource) || rights.Limited && v.foreign(a, name)):
 		return refuse(http.StatusForbidden, v.T("%s is not allowed to do this.", rights.User))
 	case v.contact.lost, v.contact.leaderless():
 		_, word, _ := v.quorum()
@@ -133,7 +133,7 @@ func (v *view) refusalAt(path string) error {
 	if !ok {
 		return refuse(http.StatusNotFound, v.T("This page does not exist"))
 	}
-	return v.refusal(a)
+	return v.refusal(a, nameIn(pattern, path))
 }
 
 // commandLine returns a command of pentad, quoted for a POSIX shell.

@@ -146,6 +146,9 @@ func (f *fixture) serve(server string, w http.ResponseWriter, r *http.Request) {
 func (f *fixture) answerTo(server string, r *http.Request, body string) any {
 	path := r.URL.Path
 	f.calls[path]++
+	if review, ok := f.answers[path].(func(body string) any); ok {
+		return review(body)
+	}
 	if strings.Contains(path, "/selfsubject") {
 		return json.RawMessage(fmt.Sprintf(`{"status": {"userInfo": {"username": "mei"}, "resourceRules": [{"verbs": [%q], "apiGroups": ["*"], "resources": ["*"]}]}}`,
 			map[bool]string{true: "get", false: "*"}[f.viewer]))

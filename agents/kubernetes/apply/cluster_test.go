@@ -33,7 +33,7 @@ func TestApplicationsInACluster(t *testing.T) {
 			"refusals": namesRefusals, "quota": namesQuotas, "bundle": bringsNamespaceAndCRD, "passwords": waitsForSecrets,
 			"adoption": adoptsWithoutRestarts, "always": adoptsWhatDiffers, "drift": correctsDrift, "autoscaler": leavesReplicasToTheAutoscaler,
 			"partitions": followsPartitions, "jobs": runsAJobOnce, "pulls": pullsImages, "reasons": namesThePodsReason,
-			"config": restartsPodsForTheirConfigMaps, "moving": movesAKeptObject, "strategy": changesTheStrategy,
+			"config": restartsPodsForTheirConfigMaps, "moving": movesAKeptObject, "strategy": changesTheStrategy, "disguise": refusesClusterWideObjectsInANamespace,
 			"canary": runsACanary, "hanging": outlastsHangingRequests, "rights": hasFewRightsOfItsOwn, "webhook": namesAWebhook,
 		} {
 			t.Run(name, func(t *testing.T) {
@@ -447,4 +447,10 @@ func hasFewRightsOfItsOwn(r *rig) {
 			r.Errorf("%s: got %v and %v, want both forbidden", u.GetKind(), reading, writing)
 		}
 	}
+}
+
+func refusesClusterWideObjectsInANamespace(r *rig) {
+	role := `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: disguise, namespace: disguise}}`
+	r.assign(assignment{Run: r.release(role)}, "the kind is cluster-wide")
+	r.wantWrites()
 }

@@ -183,7 +183,8 @@ func (r *rig) wantQuietRestart() {
 
 func (r *rig) object(document string) *unstructured.Unstructured {
 	u := parse(r, document)
-	if kind := u.GetKind(); u.GetNamespace() == "" && !strings.HasPrefix(kind, "Cluster") && !strings.HasPrefix(kind, "Validating") && kind != "Namespace" {
+	if kind := u.GetKind(); u.GetNamespace() == "" && !strings.HasPrefix(kind, "Cluster") && !strings.HasPrefix(kind, "Validating") &&
+		kind != "Namespace" && kind != "CustomResourceDefinition" {
 		u.SetNamespace(r.name)
 	}
 	return u

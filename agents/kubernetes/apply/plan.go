@@ -85,6 +85,8 @@ func (p *pass) locate(o *object) error {
 	o.resource, o.name = kind.GroupVersion().WithResource(r.Name), o.declared.GetName()
 	if r.Namespaced {
 		o.namespace = cmp.Or(o.declared.GetNamespace(), metav1.NamespaceDefault)
+	} else if o.declared.GetNamespace() != "" && !o.is("Namespace") { // the servers have let the namespace's tenant write it
+		return refused(`metadata.namespace: must be empty, because the kind is cluster-wide; for pentad pack, add the annotation pentad.dev/cluster-wide: "true"`)
 	}
 	if o.namespace != o.declared.GetNamespace() {
 		o.declared = o.declared.DeepCopy()

@@ -10858,6 +10858,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_RemovalSpec(ref common.ReferenceCallb
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"namespaces": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "namespaces were the namespaces of its resources. They decide the Removal's Tenant. Empty: it also had cluster-wide resources.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"deletion": {
 						SchemaProps: spec.SchemaProps{
 							Description: "deletion was its spec.deletion.\n\nPossible enum values:\n - `\"Delete\"` deletes them, except for Namespaces, CRDs and PersistentVolumeClaims.\n - `\"Orphan\"` leaves them running.",

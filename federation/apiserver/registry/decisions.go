@@ -27,7 +27,8 @@ const planHash = "planHash"
 // decisionREST is the subresource for an action. A decision that is posted to it becomes a typed command. Only the state
 // machine decides whether the command is legal. The answer is the object after the command.
 type decisionREST struct {
-	main *mainREST
+	main   *mainREST
+	action string
 	// body returns an empty object of the posted type.
 	body   func() runtime.Object
 	decide decision
@@ -77,6 +78,9 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 	options *metav1.CreateOptions) (runtime.Object, error) {
 	obj, err := r.main.Get(ctx, name, &metav1.GetOptions{})
 	if err != nil {
+		return nil, err
+	}
+	if err := r.main.authorize(ctx, name, Write{Old: obj.(v1alpha1.Object), Action: r.action}); err != nil {
 		return nil, err
 	}
 	noteReason(ctx, body)

@@ -43,6 +43,8 @@ type Config struct {
 	DataPlanes v1alpha1.DataPlanes
 	// Precheck stops approvals while a check of a store is red.
 	Precheck Precheck
+	// Authorize returns an error if the user in ctx may not make a write. It may be nil.
+	Authorize func(ctx context.Context, w Write) error
 	// Planted holds faults that tests switch on, to show that they detect them.
 	Planted Planted
 }
@@ -95,7 +97,7 @@ func New(cfg Config) (map[string]rest.Storage, error) {
 			if decide == nil {
 				return nil, fmt.Errorf("registry: kind %s: action %s is not implemented: add it to decisionOf", kind, name)
 			}
-			storages[plural+"/"+name] = &decisionREST{main: main, body: body, decide: decide}
+			storages[plural+"/"+name] = &decisionREST{main: main, action: name, body: body, decide: decide}
 		}
 	}
 	return storages, nil
@@ -156,7 +158,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		return nil, err
 	}
 	return &mainREST{
-		Store: store, kind: kind, refs: refs, codec: cfg.Codecs.LegacyCodec(v1alpha1.GroupVersion), planted: cfg.Planted,
+		Store: store, kind: kind, refs: refs, codec: cfg.Codecs.LegacyCodec(v1alpha1.GroupVersion), planted: cfg.Planted, authorizer: cfg.Authorize,
 	}, nil
 }
 
@@ -186,6 +188,9 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 	unfit := r.policyRefusals(object, old)
 	if len(unfit)+len(invalid) == 0 {
 		unfit = slices.Concat(r.sizeRefusals(object, old, view.Lookup()), applicationRefusals(view, object, old), schedule.Refusals(object, old))
+	}
+	if len(errs)+len(unfit)+len(invalid) == 0 {
+		unfit = environmentRefusals(view, object, old)
 	}
 	errs = slices.Concat(errs, unfit, appliedByClient(object))
 	if !r.planted.AnyPermit.Active() {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -25,6 +26,8 @@ type mainREST struct {
 	refs    references
 	codec   runtime.Codec
 	planted Planted
+	// authorizer is Config.Authorize.
+	authorizer func(context.Context, Write) error
 }
 
 // category is the name with which kubectl gets objects of all kinds.
@@ -118,17 +121,30 @@ func (r *mainREST) uidAtCreate(name string, err error) error {
 // Delete implements rest.GracefulDeleter.
 func (r *mainREST) Delete(ctx context.Context, name string, validate rest.ValidateObjectFunc,
 	options *metav1.DeleteOptions) (runtime.Object, bool, error) {
-	return r.Store.Delete(ctx, name, func(ctx context.Context, obj runtime.Object) error {
+	return r.Store.Delete(ctx, name, r.beforeDelete(validate), options)
+}
+
+// DeleteCollection implements rest.CollectionDeleter.
+func (r *mainREST) DeleteCollection(ctx context.Context, validate rest.ValidateObjectFunc, options *metav1.DeleteOptions,
+	list *internalversion.ListOptions) (runtime.Object, error) {
+	return r.Store.DeleteCollection(ctx, r.beforeDelete(validate), options, list)
+}
+
+func (r *mainREST) beforeDelete(validate rest.ValidateObjectFunc) rest.ValidateObjectFunc {
+	return func(ctx context.Context, obj runtime.Object) error {
 		if validate != nil {
 			if err := validate(ctx, obj); err != nil {
 				return err
 			}
 		}
 		return r.admitDelete(ctx, obj.(v1alpha1.Object))
-	}, options)
+	}
 }
 
 func (r *mainREST) admitNew(ctx context.Context, object v1alpha1.Object, name string) error {
+	if err := r.authorize(ctx, name, Write{New: object}); err != nil {
+		return err
+	}
 	if errs := ValidateOwnedAtCreate(object); len(errs) > 0 && !r.planted.OwnedFields.Active() {
 		return r.invalid(name, errs)
 	}
@@ -136,6 +152,9 @@ func (r *mainREST) admitNew(ctx context.Context, object v1alpha1.Object, name st
 }
 
 func (r *mainREST) admitUpdate(ctx context.Context, object, old v1alpha1.Object, name string) error {
+	if err := r.authorize(ctx, name, Write{Old: old, New: object}); err != nil {
+		return err
+	}
 	if errs := validateOwnedAtUpdate(object, old); len(errs) > 0 && !r.planted.OwnedFields.Active() {
 		return r.invalid(name, errs)
 	}
@@ -153,13 +172,20 @@ func (r *mainREST) catchUpBeforeRefusal(ctx context.Context, object, old v1alpha
 }
 
 func (r *mainREST) admitDelete(ctx context.Context, object v1alpha1.Object) error {
-	if len(v1alpha1.ValidateDelete(object, r.refs.lookup())) == 0 {
+	if err := r.authorize(ctx, object.GetName(), Write{Old: object}); err != nil {
+		return err
+	}
+	refusals := func() field.ErrorList {
+		view := r.refs.intent.Backend.State().View()
+		return append(v1alpha1.ValidateDelete(object, view.Lookup()), environmentRefusals(view, nil, object)...)
+	}
+	if len(refusals()) == 0 {
 		return nil
 	}
 	if err := r.refs.catchUp(ctx); err != nil {
 		return err
 	}
-	if errs := v1alpha1.ValidateDelete(object, r.refs.lookup()); len(errs) > 0 {
+	if errs := refusals(); len(errs) > 0 {
 		return r.invalid(object.GetName(), errs)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/actor"
@@ -163,9 +165,17 @@ func (s Intent) Command(ctx context.Context, name string, command *intentpb.Comm
 	return result, nil
 }
 
+// fewGroups is how many groups an actor keeps in any case. A token may have a thousand, and then only the groups with rights enter the log.
+const fewGroups = 16
+
 // WithActor gives a command the user of the request in ctx as its actor, and returns it in the form that the view's level allows.
 func WithActor(ctx context.Context, view intent.View, command *intentpb.Command) *intentpb.Command {
 	if who := actor.From(ctx); who != nil {
+		if len(who.GetGroups()) > fewGroups {
+			who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool {
+				return !strings.HasPrefix(group, "pentad:") && !v1alpha1.HasRoleAnywhere(view.Lookup(), []string{group}, v1alpha1.RoleViewer)
+			})
+		}
 		command.Actor = who
 	}
 	return view.Compatible(command)

@@ -149,10 +149,10 @@ func checkMetadata(object *unstructured.Unstructured) error {
 	return nil
 }
 
-// setNamespace also gives -n to a kind whose scope is unknown. Agents ignore the namespace if the kind has none.
+// setNamespace also gives -n to a kind whose scope is unknown. If it is cluster-wide, agents refuse the object and ask for the annotation.
 func (p *packer) setNamespace(object *unstructured.Unstructured) {
 	switch {
-	case p.scopes[object.GroupVersionKind().GroupKind()]:
+	case p.scopes[object.GroupVersionKind().GroupKind()], object.GetAnnotations()["pentad.dev/cluster-wide"] == "true":
 		object.SetNamespace("")
 	case object.GetNamespace() == "":
 		object.SetNamespace(cmp.Or(p.namespace, metav1.NamespaceDefault))

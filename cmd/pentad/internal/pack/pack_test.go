@@ -111,6 +111,7 @@ func TestOnlyNamespacedKindsGetTheNamespace(t *testing.T) {
 		{apiVersion: v1, kind: Service, metadata: {name: a%s}, spec: {clusterIP: 10.0.0.9}},
 		{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a%s}},
 		{apiVersion: example.com/v1, kind: Pool, metadata: {name: a}},
+		{apiVersion: example.com/v1, kind: Issuer, metadata: {name: a, annotations: {pentad.dev/cluster-wide: "true"}}},
 		{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: a}, spec: {group: example.com, names: {kind: Pool}, scope: Cluster}}`
 	input := "[" + fmt.Sprintf(objects, "", ", namespace: web") + "]"
 	packs(t, input, fmt.Sprintf(objects, ", namespace: web", ""), "-n", "web")

@@ -33,6 +33,12 @@ func succeed(v contract.View, deleted v1alpha1.Object, at time.Time) (*v1alpha1.
 		},
 		Status: v1alpha1.RemovalStatus{ObservedGeneration: 1, Incarnation: v.Incarnation()},
 	}
+	scope := v1alpha1.ScopeOf(app, v.Lookup())
+	for _, key := range scope.Keys {
+		if key.Type == v1alpha1.KeyNamespace && scope.Shared == "" {
+			r.Spec.Namespaces = append(r.Spec.Namespaces, key.Name)
+		}
+	}
 	for _, a := range app.Status.Clusters {
 		r.Status.Waiting = append(r.Status.Waiting, a.Cluster)
 	}

@@ -1,0 +1,174 @@
+package server
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/internal/checkup"
+)
+
+// rightsOfGroups says what each group has for the objects of tenant shop, and for the objects of tenant bank.
+var rightsOfGroups = map[string]struct{ shop, bank string }{
+	"team:stranger":          {"", ""},
+	"team:shop-viewer":       {"read", "read"},
+	"team:shop-editor":       {"read policy edit", "read"},
+	"team:shop-operator":     {"read operate", "read"},
+	"team:shop-responder":    {"read glass", "read glass"},
+	"team:all-viewer":        {"read tokens estate", "read"},
+	"team:all-editor":        {"read tokens estate policy edit", "read policy edit"},
+	"team:all-operator":      {"read tokens estate operate", "read operate"},
+	"team:all-responder":     {"read tokens estate glass", "read glass"},
+	"team:all-admin":         {everyRight, everyRight},
+	"pentad:admins":          {everyRight, everyRight},
+	"pentad:viewers":         {"read tokens estate", "read"},
+	"pentad:owners:web.shop": {"read tokens policy", "read"},
+	"pentad:owners:*.shop":   {"read tokens policy", "read"},
+}
+
+const everyRight = "read tokens estate policy edit operate glass admin"
+
+// resourcesOfRights lists the resources that each right writes. Only admins delete collections, and what only Pentad writes.
+var resourcesOfRights = map[string]string{
+	"policy": "servicepolicies",
+	"edit":   "applications unitizations",
+	"operate": `switchovers switchovers/approve switchovers/abort
+		trafficshifts trafficshifts/approve trafficshifts/rollback trafficshifts/resume trafficshifts/end
+		recoveries recoveries/approve recoveries/retry recoveries/skip recoveries/abort recoveryplans/approve recoveryplans/revoke
+		applications/approve applications/pause applications/resume applications/rollback applications/retry applications/confirm removals/confirm`,
+	"glass":  "estates/break-glass",
+	"admin":  "centers clusters stores registries estates entries recoveryplans tenants changefreezes",
+	"pentad": "releases removals",
+}
+
+// rightsOfRoutes has the right that each route needs, by the pattern in the source.
+var rightsOfRoutes = map[string]string{
+	"GET /pentad/leadership": "read", "GET /pentad/status": "read", "GET /pentad/switchovers/{name}": "read", "GET /pentad/drain": "read",
+	"GET /pentad/reconciliation": "read", "GET /pentad/servers": "read", "GET /pentad/identities": "read", "GET /pentad/joining": "read",
+	"GET /v1/services": "read", "GET /v1/services/{name}": "read", "GET /v1/load": "read", "GET /v1/stores": "read", "GET /v1/stores/{name}": "read",
+	"GET /v1/shifts/{name}": "read", "GET /v1/names.Plural": "read", "GET /v1/names.Plural/{name}": "read",
+
+	"GET /pentad/tokens": "tokens",
+	"GET backupPath":     "estate",
+	"GET /v1/audit":      "estate",
+
+	"POST /pentad/leadership": "admin", "POST /pentad/servers/{name}": "admin", "POST /pentad/tokens": "admin", "DELETE /pentad/tokens/{name}": "admin",
+	"POST /pentad/invitations/{role}/{name...}": "admin", "POST /pentad/revocations/{role}/{name...}": "admin",
+	"DELETE /pentad/revocations/{role}/{name...}": "admin", "POST checkup.Path": "admin", "POST checkup.LogPath": "admin",
+}
+
+// routeWords turns a pattern into a request.
+var routeWords = strings.NewReplacer("names.Plural", "recoveries", "backupPath", backupPath, "checkup.Path", checkup.Path,
+	"checkup.LogPath", checkup.LogPath, "{name}", "none", "{role}/{name...}", "none/none")
+
+func hasWord(words, word string) bool { return slices.Contains(strings.Fields(words), word) }
+
+func TestEveryRouteHasItsRight(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	check(t, err)
+	route := regexp.MustCompile(`\.Handle(?:Func)?\(([^,]+),`)
+	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+		source, err := os.ReadFile(file)
+		check(t, err)
+		for _, found := range route.FindAllStringSubmatch(string(source), -1) {
+			if pattern := strings.NewReplacer(`"`, "", "+", "").Replace(found[1]); pattern != "/" && rightsOfRoutes[pattern] == "" {
+				t.Errorf("%s: decide who may call %q, and add it to rightsOfRoutes", file, pattern)
+			}
+		}
+	}
+}
+
+// The server's own discovery lists the resources and their verbs, so the test fails for one that the table lacks.
+func TestEveryRoleHasExactlyItsRights(t *testing.T) {
+	t.Parallel()
+	e := newTenantEstate(t, 3)
+	var served metav1.APIResourceList
+	check(t, json.Unmarshal([]byte(e.do(asAdmin, "GET "+kindsPath, "").body), &served))
+	leader := e.leader()
+	for _, e.at = range []int{leader, (leader + 1) % 3} {
+		e.settle()
+		for group, has := range rightsOfGroups {
+			kind := ""
+			for _, resource := range served.APIResources { // a subresource follows its resource
+				if !strings.Contains(resource.Name, "/") {
+					kind = resource.Kind
+				}
+				for _, verb := range resource.Verbs {
+					needs := rightFor(t, resource.Name, verb)
+					e.tryVerb(group, verb, resource.Name, kind, "shop", hasWord(has.shop, needs))
+					e.tryVerb(group, verb, resource.Name, kind, "bank", hasWord(has.bank, needs))
+				}
+			}
+			for pattern, needs := range rightsOfRoutes {
+				e.tryRoute(group, routeWords.Replace(pattern), hasWord(has.shop, needs))
+			}
+		}
+	}
+}
+
+func rightFor(t *testing.T, resource, verb string) string {
+	for right, resources := range resourcesOfRights {
+		switch main, status := strings.CutSuffix(resource, "/status"); {
+		case !hasWord(resources, main):
+		case hasWord("get list watch", verb):
+			return "read"
+		case status, verb == "deletecollection", right == "pentad" && verb == "delete":
+			return "admin"
+		default:
+			return right
+		}
+	}
+	t.Fatalf("decide who may write %s, and add it to resourcesOfRights", resource)
+	return ""
+}
+
+// tryVerb compares a request and can-i with the table. Allowed writes are dry runs, so that the objects stay.
+func (e *tenantEstate) tryVerb(group, verb, resource, kind, tenant string, want bool) {
+	plural, sub, _ := strings.Cut(resource, "/")
+	name := e.nameOf(kind, tenant)
+	one, body := strings.TrimSuffix(plural+"/"+name+"/"+sub, "/"), manifestOf(kind, name, teamSpec(kind, tenant))
+	requests := map[string]map[string]string{
+		"get": {"GET " + one + "?": ""}, "list": {"GET " + plural + "?": ""}, "watch": {"GET " + plural + "?watch=true": ""},
+		"create": {"POST " + plural + "?": body}, "update": {"PUT " + one + "?": body},
+		"patch":  {"PATCH " + one + "?": `{"metadata":{"labels":{"a":"b"}}}`, "PATCH " + one + "?fieldManager=other": body},
+		"delete": {"DELETE " + one + "?": ""}, "deletecollection": {"DELETE " + plural + "?": ""},
+	}[verb]
+	if verb == "create" && sub != "" {
+		requests = map[string]string{"POST " + one + "?": "{}"}
+	}
+	if len(requests) == 0 {
+		e.t.Fatalf("add a request for the verb %s", verb)
+	}
+	for line, body := range requests {
+		if want {
+			line += "&dryRun=All"
+		}
+		r := e.do(group, line, body)
+		// The object exists, another one needs it, or it isn't ready for the decision. These answers come after authorization.
+		passed := r.code < 300 || r.code == http.StatusConflict || r.code == http.StatusUnprocessableEntity && (sub != "" || strings.HasPrefix(verb, "delete"))
+		if want && !passed || !want && r.code != http.StatusForbidden {
+			e.t.Errorf("server %d, tenant %s: %s, want allowed: %v", e.at, tenant, r, want)
+		}
+	}
+	asked := fmt.Sprintf("resourceAttributes: {group: pentad.dev, verb: %s, resource: %s, subresource: %q, name: %s}", verb, plural, sub, name)
+	if got := e.can(group, asked); got != want {
+		e.t.Errorf("server %d: can %s %s %s: got %v, want %v", e.at, group, verb, one, got, want)
+	}
+}
+
+// tryRoute sends an invalid body, so that nothing changes.
+func (e *tenantEstate) tryRoute(group, line string, want bool) {
+	method, path, _ := strings.Cut(line, " ")
+	r, can := e.do(group, line, "?"), e.can(group, fmt.Sprintf("nonResourceAttributes: {verb: %s, path: %s}", strings.ToLower(method), path))
+	if (r.code != http.StatusForbidden) != want || can != want {
+		e.t.Errorf("server %d: %s, and can-i says %v, want allowed: %v", e.at, r, can, want)
+	}
+}
