@@ -69,7 +69,9 @@ func New(cfg Config) (*Client, error) {
 		configs = append(configs, config)
 	}
 	var shared *http.Client
-	if cfg.TLS != nil {
+	if cfg.Token != nil {
+		shared = &http.Client{Transport: tokenTransport{transport(cfg), cfg.Token}}
+	} else if cfg.TLS != nil {
 		shared = &http.Client{Transport: transport(cfg)}
 	}
 	return newClient(configs, shared, cfg.Timeout)

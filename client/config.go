@@ -20,6 +20,8 @@ type Config struct {
 	Endpoints []string
 	// TLS has the client certificate and the authorities of the servers.
 	TLS *tls.Config
+	// Token returns the bearer token for each request, if TLS has no client certificate. It may be nil.
+	Token func() string
 	// REST can be used instead of TLS. If there are no Endpoints, its Host is the endpoint.
 	REST *rest.Config
 	// UserAgent is the program's name in audit logs. Empty: the default of client-go.
@@ -34,6 +36,9 @@ func (c Config) Validate() error {
 	var errs []error
 	if (c.TLS == nil) == (c.REST == nil) {
 		errs = append(errs, errors.New("tls, rest: exactly one must be set"))
+	}
+	if c.Token != nil && c.TLS == nil {
+		errs = append(errs, errors.New("token: needs tls; rest has its own credentials"))
 	}
 	if len(c.endpoints()) == 0 {
 		errs = append(errs, errors.New("endpoints: must name at least one server"))

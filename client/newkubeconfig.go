@@ -25,6 +25,8 @@ type Kubeconfig struct {
 	Cert, Key []byte
 	// KeyFile names the file of the private key, if Key is empty.
 	KeyFile string
+	// Plugin is the command line of a credential plugin, for a user without a certificate.
+	Plugin []string
 }
 
 // KubeconfigServer is one server and the host:port of its API.
@@ -37,6 +39,11 @@ type KubeconfigServer struct {
 func (k Kubeconfig) Encode() ([]byte, error) {
 	config := api.NewConfig()
 	config.AuthInfos[k.User] = &api.AuthInfo{ClientCertificateData: k.Cert, ClientKeyData: k.Key, ClientKey: k.KeyFile}
+	if len(k.Plugin) > 0 {
+		config.AuthInfos[k.User].Exec = &api.ExecConfig{
+			APIVersion: "client.authentication.k8s.io/v1", Command: k.Plugin[0], Args: k.Plugin[1:], InteractiveMode: api.NeverExecInteractiveMode,
+		}
+	}
 	for _, server := range k.Servers {
 		config.Clusters[server.Name] = &api.Cluster{Server: "https://" + server.API, CertificateAuthorityData: k.CA}
 		config.Contexts[server.Name] = &api.Context{Cluster: server.Name, AuthInfo: k.User}

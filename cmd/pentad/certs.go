@@ -193,7 +193,7 @@ func leafOf(path string) (*certificate, error) {
 // certificate".
 func (c *certificate) covers(r ca.Request, a *ca.Authority) error {
 	leaf := c.leaf()
-	if id, err := identity.FromCertificate(leaf); err != nil || id != r.ID {
+	if !r.Names(leaf) {
 		return fmt.Errorf("does not belong to %s", r.ID)
 	}
 	if err := a.Verify(c.chain, leaf.NotBefore); err != nil {

@@ -81,6 +81,7 @@ func (f *issueFlags) operator() *cobra.Command {
 		Use:   "operator NAME ... --group GROUP",
 		Short: "Make an operator's kubeconfig, for pentad and kubectl",
 		Long: `Make an operator's kubeconfig for all servers. It contains the operator's private key, so don't share it.
+With single sign-on, NAME must be the person's username there, such as alice@bank.example.
 
 The command takes the servers from the file servers.yaml in --dir, which "pentad certs init" writes. Nothing is overwritten;
 with --renew the command makes a new file for the same groups.`,
@@ -187,7 +188,7 @@ func (f *issueFlags) compare(one *issued, authority *ca.Authority) error {
 	if one.there, err = readIssued(one.path, one.request.ID.Role); err != nil {
 		return process.Usagef("%s is in use for something else: name another folder with --out-dir: %w", one.path, err)
 	}
-	if id, err := identity.FromCertificate(one.there.leaf()); err != nil || id != one.request.ID {
+	if !one.request.Names(one.there.leaf()) {
 		return process.Usagef("%s contains a certificate that does not belong to %s: name another folder with --out-dir", one.path, one.request.ID)
 	}
 	if !f.renew {

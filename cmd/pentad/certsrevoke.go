@@ -19,6 +19,7 @@ func newCertsRevokeCommand() *cobra.Command {
 	cmd.Long = `Refuse all certificates that an identity has so far. Servers, relays and agents do this within seconds. They also close its
 open connections, and the identity can't renew its certificate. ROLE is agent, relay, workload or operator; the role cluster
 stands for the agent, the relays and the pods of a cluster.
+For an operator, servers also refuse all tokens with that username, including later ones.
 
 To accept the identity again with a new key, use "pentad token create". To undo a mistake, use "pentad certs restore".`
 	cmd.Example = `  pentad certs revoke agent hz-a-vm --reason "the machine was stolen"

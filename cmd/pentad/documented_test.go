@@ -136,6 +136,8 @@ func fieldsOf(of reflect.Type, path string) (fields []string) {
 		return fields
 	case of == reflect.TypeFor[upstreams.Servers](), of == reflect.TypeFor[*registries.Settings](), of == reflect.TypeFor[*queries.Config]():
 		return []string{path} // each has its own table
+	case path == "issuers": // Kubernetes documents the items
+		return []string{path}
 	case of == reflect.TypeFor[keeper.Drivers](): // each block has its own table
 		for block := range of.Fields() {
 			name, _, _ := strings.Cut(block.Tag.Get("json"), ",")

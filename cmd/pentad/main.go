@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/doctor"
 	"pentad.dev/pentad/cmd/pentad/internal/entry"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
+	"pentad.dev/pentad/cmd/pentad/internal/login"
 	"pentad.dev/pentad/cmd/pentad/internal/pack"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
@@ -89,6 +90,7 @@ report).`,
 	return cli.Assemble(root, withActions(
 		group("Try", newDevCommand(), newDrillCommand()),
 		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
+		group("Sign in", login.NewCommand(), login.NewLogoutCommand()),
 		group("Inspect", newStatusCommand(), newConsoleCommand(), doctor.NewCommand(summarize), newServiceCommand(), newRouteCommand(), newContextCommand()),
 		group("Deploy", pack.NewCommand(), app.NewCommand(), app.NewRemovalCommand()),
 		group("Move traffic", newRecoveryCommand(), newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand(), entry.NewCommand()),

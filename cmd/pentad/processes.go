@@ -17,6 +17,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/console"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
 	"pentad.dev/pentad/xds-relay/lrs"
@@ -30,6 +31,7 @@ func newServerCommand() *cobra.Command {
 	cmd := processCommand("server", "Run a federation server: it replicates the intent, serves the API, and forwards the feeds",
 		func(config server.Config, log *slog.Logger) (*server.Server, error) {
 			config.DataPlanes = v1alpha1.DataPlanes{Check: render.Check, CheckSize: render.CheckSize, Gaps: render.Gaps}
+			config.ServeConsole = console.Serve
 			return server.New(config, log)
 		})
 	cmd.Long += `

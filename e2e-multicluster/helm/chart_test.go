@@ -73,11 +73,26 @@ func objects[T any](t *testing.T, kind, set string) (all []T) {
 
 const certManager = "certificates.certManager.enabled=true,certificates.certManager.domain=pentad.example"
 
+const console = "servers[0].console=a.example:443,servers[1].console=b.example:7405,console.clientSecretName=client," +
+	"config.issuers[0].issuer.url=https://sso.example,config.issuers[0].issuer.audiences[0]=pentad,config.issuers[0].claimMappings.username.claim=email"
+
+func TestTheConsoleGetsItsPortAndSecrets(t *testing.T) {
+	out, err := render(t, console)
+	for _, want := range []string{"port: 443, targetPort: console", "{port: 7405}", "containerPort: 7405", "path: console.key", "path: console.secret"} {
+		if err != nil || !strings.Contains(out, want) {
+			t.Fatalf("want %q, got (%v):\n%s", want, err, out)
+		}
+	}
+}
+
 func TestTheServerAcceptsTheChartsConfiguration(t *testing.T) {
 	const unusual = "name=on,servers[0].name=on,servers[0].region=no,servers[0].api=[fd00::1]:443"
 	for set, holds := range map[string]func(server.Config) bool{
 		"": func(c server.Config) bool {
 			return len(c.Servers) == 5 && c.Join == nil && c.NewEstateUntil.Year() == 2027 && c.Advertise.Join == "10.1.0.1:7404"
+		},
+		console: func(c server.Config) bool {
+			return c.Console.URL == "https://a.example" && slices.Equal(c.Console.Others, []string{"https://b.example:7405"})
 		},
 		unusual: func(c server.Config) bool {
 			return c.Name == "on" && c.Region == "no" && c.Advertise.API == "[fd00::1]:443"
@@ -106,6 +121,7 @@ func TestWrongValuesAreRefusedByName(t *testing.T) {
 		"servers[1].api=a:70000":                        "at most 65535",
 		"servers[1].grpc=a.b.svc.clusterset.local:7401": "works without Pentad",
 		"service.type=":                                 "service.type: must say",
+		"servers[0].console=a.example:443":              "must be one of config.issuers[0].issuer.audiences",
 		"server.replicas=3":                             "replicas",
 		"config.dataDir=/tmp":                           "dataDir",
 		"newEstateUntil=tomorrow":                       "newEstateUntil",

@@ -35,8 +35,12 @@ type Config struct {
 	// use.
 	Certificates func() (Certificates, error)
 	// Admit decides whether a verified client certificate is refused nevertheless. It may be nil.
-	Admit   Admission
-	Backend Backend
+	Admit Admission
+	// Issuers sign the tokens that are accepted instead of a certificate.
+	Issuers []TrustedIssuer
+	// AdmitUser is Admit for the user whom a verified token names. It may be nil.
+	AdmitUser func(name string, end func()) (done func(), err error)
+	Backend   Backend
 	// Events holds the events that are served read-only at /api/v1/events. If it is nil, there are none.
 	Events *events.Store
 	// Permits is the shortest permit that a Unitization may declare.

@@ -7,7 +7,7 @@
 // A request passes through these steps:
 //
 //   - TLS
-//   - authentication, by the CN and O of the client certificate
+//   - authentication, by the CN and O of the client certificate, or without one by an OIDC token (bearer.go)
 //   - the audit log
 //   - authorization (authorize.go)
 //   - the check of fields that only Pentad sets (owned.go, registry)

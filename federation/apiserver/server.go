@@ -54,12 +54,16 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)
 	}
+	trusted, err := newIssuers(cfg.Issuers)
+	if err != nil {
+		return nil, fmt.Errorf("apiserver: %w", err)
+	}
 	scheme, err := newScheme()
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: scheme: %w", err)
 	}
 	codecs := serializer.NewCodecFactory(scheme)
-	config := genericConfig(cfg, scheme, codecs, credentials).Complete(nil)
+	config := genericConfig(cfg, scheme, codecs, credentials, trusted).Complete(nil)
 	generic, err := config.New(cfg.Name, genericserver.NewEmptyDelegate())
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)
@@ -105,15 +109,15 @@ func (s *Server) Run(ctx context.Context) error {
 }
 
 func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFactory,
-	credentials *credentials) *genericserver.Config {
+	credentials *credentials, trusted issuers) *genericserver.Config {
 	c := genericserver.NewConfig(codecs)
 	c.EffectiveVersion = effectiveVersion()
 	c.SecureServing = &genericserver.SecureServingInfo{
 		Listener: cfg.Listener, Cert: credentials, ClientCA: credentials,
 	}
 	c.ExternalAddress = cfg.Listener.Addr().String()
-	c.Authentication.Authenticator = group.NewAuthenticatedGroupAdder(newCachingAuthenticator(
-		requestx509.NewDynamic(credentials.VerifyOptions, requestx509.CommonNameUserConversion), credentials.authorities))
+	c.Authentication.Authenticator = group.NewAuthenticatedGroupAdder(orToken(newCachingAuthenticator(
+		requestx509.NewDynamic(credentials.VerifyOptions, requestx509.CommonNameUserConversion), credentials.authorities)))
 	roles := access{cfg.Backend}
 	c.Authorization.Authorizer = authorizer.AuthorizerFunc(roles.authorize)
 	// The library requires a client configuration for the server itself. It has no token and so grants no rights, and
@@ -146,8 +150,8 @@ func genericConfig(cfg Config, scheme *runtime.Scheme, codecs serializer.CodecFa
 	c.BuildHandlerChainFunc = func(api http.Handler, c *genericserver.Config) http.Handler {
 		c.Authentication.Authenticator = actor.Remember(c.Authentication.Authenticator)
 		api = roles.endWithRole(c.LongRunningFunc, roles.proxyToClusters(cfg.Proxy, api))
-		inner := admitRequests(cfg.Admit, codecs, answerVersion(cfg.Version, refuseInvalidTimes(codecs, refuseOwned(codecs, api))))
-		return endWithCertificate(actor.Track(genericserver.DefaultBuildHandlerChain(inner, c)))
+		inner := admitRequests(cfg.admit, codecs, answerVersion(cfg.Version, refuseInvalidTimes(codecs, refuseOwned(codecs, api))))
+		return endWithCertificate(verifyTokens(trusted, codecs, actor.Track(genericserver.DefaultBuildHandlerChain(inner, c))))
 	}
 	if cfg.planted.OwnedFields.Active() {
 		c.BuildHandlerChainFunc = genericserver.DefaultBuildHandlerChain

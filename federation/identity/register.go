@@ -215,10 +215,11 @@ func (r *Register) Refused() []Refused {
 	return slices.SortedFunc(maps.Values(r.refused), func(a, b Refused) int { return strings.Compare(a.Identity, b.Identity) })
 }
 
-// use is a connection in use, with the certificate that opened it.
+// use is a connection in use.
 type use struct {
-	cert *x509.Certificate
-	end  func()
+	// refusal checks the credential that opened it. It requires Register.mu.
+	refusal func() error
+	end     func()
 }
 
 // Admit does the same as Refusal, and also records and logs the refusal. If the certificate is valid, Admit calls end
@@ -230,7 +231,11 @@ func (r *Register) Admit(cert *x509.Certificate, end func()) (done func(), err e
 	if err := r.report(cert); err != nil {
 		return nil, err
 	}
-	u := &use{cert: cert, end: end}
+	return r.track(&use{refusal: func() error { return r.refusal(cert) }, end: end}), nil
+}
+
+// track requires r.mu.
+func (r *Register) track(u *use) (done func()) {
 	if r.open == nil {
 		r.open = map[*use]bool{}
 	}
@@ -239,14 +244,14 @@ func (r *Register) Admit(cert *x509.Certificate, end func()) (done func(), err e
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.open, u)
-	}, nil
+	}
 }
 
 func (r *Register) endRevoked() {
 	var over []*use
 	r.mu.Lock()
 	for u := range r.open {
-		if errors.Is(r.refusal(u.cert), ErrRevoked) {
+		if errors.Is(u.refusal(), ErrRevoked) {
 			over = append(over, u)
 			delete(r.open, u)
 		}

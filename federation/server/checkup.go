@@ -58,6 +58,13 @@ func (s *Server) checkup(ctx context.Context) checkup.Server {
 			c.Routes[2*i+1] = checkup.Route{To: p.Name, Port: "grpc", Address: p.GRPC, RoundTrip: took, Error: checkup.Text(err)}
 		})
 	}
+	c.Issuers = make([]checkup.Issuer, len(s.issuers))
+	for i, issuer := range s.issuers {
+		probes.Go(func() {
+			err := issuer.Keys.Refresh(ctx)
+			c.Issuers[i] = checkup.Issuer{URL: issuer.Keys.Issuer(), Keys: issuer.Keys.Len(), Error: checkup.Text(err)}
+		})
+	}
 	c.Disk = checkup.MeasureDisk(s.config.DataDir)
 	probes.Wait()
 	return c
@@ -95,6 +102,9 @@ func (s *Server) certificates() []checkup.Certificate {
 		checkup.ReadChain("certificates", c.Certificates.Cert, c.Certificates.CA),
 		checkup.ReadChain("raftCertificates", c.RaftCertificates.Cert, c.RaftCertificates.CA),
 		checkup.ReadCAs("apiClientCA", c.APIClientCA),
+	}
+	if c.Console != nil {
+		all = append(all, checkup.ReadChain("console", c.Console.Cert, c.Console.Cert))
 	}
 	if c.Signing != nil {
 		all = append(all, checkup.ReadChain("signing", c.Signing.Cert, c.Certificates.CA))

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -11,7 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/signon"
 	"pentad.dev/pentad/process"
 )
 
@@ -42,6 +45,10 @@ type Config struct {
 	RaftCertificates identity.Files `json:"raftCertificates"`
 	// APIClientCA is a PEM file with the authority that signs client certificates for the API.
 	APIClientCA string `json:"apiClientCA"`
+	// Issuers are the OpenID Connect providers whose tokens the API accepts. All servers need the same list.
+	Issuers []apiserver.Issuer `json:"issuers,omitempty"`
+	// Console, if set, makes this server serve the console at Listen.Console.
+	Console *Console `json:"console,omitempty"`
 	// Signing, if set, lets this server sign the certificates of agents and relays.
 	Signing *Signing `json:"signing,omitempty"`
 	// Servers lists the voters that start a new estate, including this one. All of them need the same list. Later, and
@@ -69,6 +76,8 @@ type Config struct {
 	// adjust is zero except in tests.
 	// DataPlanes is not in the file. The program sets it, because servers don't import the renderer.
 	DataPlanes v1alpha1.DataPlanes `json:"-"`
+	// ServeConsole is set by the program too, because the console is a client of the API.
+	ServeConsole func(context.Context, signon.Site) error `json:"-"`
 
 	adjust Adjust
 }
@@ -79,9 +88,11 @@ type Listen struct {
 	GRPC  string `json:"grpc"`
 	API   string `json:"api"`
 	Admin string `json:"admin"`
-	// Join is where agents and relays exchange a token for their first certificate. It is the only port that accepts
+	// Join is where agents and relays exchange a token for their first certificate. It accepts
 	// callers without a certificate. If empty, none can join through this server.
 	Join string `json:"join,omitempty"`
+	// Console is where browsers reach the console. The API's port would ask them for a certificate.
+	Console string `json:"console,omitempty"`
 }
 
 // Peer is a server and the addresses at which the others reach it.
@@ -120,6 +131,8 @@ func (c *Config) Validate() error {
 		c.RaftCertificates.Validate("raftCertificates"),
 		process.Required("apiClientCA", c.APIClientCA),
 		c.Signing.validate(),
+		apiserver.ValidateIssuers(c.Issuers),
+		c.validateConsole(),
 	}
 	if c.Listen.Join != "" {
 		errs = append(errs, process.Address("listen.join", c.Listen.Join))

@@ -15,5 +15,8 @@ func (c *Config) Check() (unchecked []string, _ error) {
 			unchecked = []string{fmt.Sprintf("whether this server has joined already. If not, it will fail: %v", err)}
 		}
 	}
-	return unchecked, errors.Join(own, raft, c.checkAPIClientCA(), c.checkSigning())
+	if len(c.Issuers) > 0 {
+		unchecked = append(unchecked, "whether the issuers answer (pentad doctor checks it from each running server)")
+	}
+	return unchecked, errors.Join(own, raft, c.checkAPIClientCA(), c.checkSigning(), c.Console.check())
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
 )
@@ -105,10 +106,10 @@ func decodeOrder(w http.ResponseWriter, r *http.Request, into any) error {
 	return decoder.Decode(into)
 }
 
-// callerOf returns the caller's name from the certificate that the API server verified.
+// callerOf returns the caller's name from the certificate or token that the API server verified.
 func callerOf(r *http.Request) string {
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-		return ""
+		return apiserver.TokenUser(r)
 	}
 	if id, err := identity.FromCertificate(r.TLS.PeerCertificates[0]); err == nil {
 		return id.String()

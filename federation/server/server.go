@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/internal/logring"
+	"pentad.dev/pentad/internal/signon"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 )
@@ -29,6 +30,8 @@ type Server struct {
 	cut       *cut.Cut
 	audit     io.WriteCloser
 	recent    logring.Ring
+	issuers   []apiserver.TrustedIssuer
+	console   *signon.Site // nil if this server serves none
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it closes what it opened.
@@ -47,7 +50,7 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	if s.raftID, err = config.load("raftCertificates", config.RaftCertificates); err != nil {
 		return nil, err
 	}
-	if err = errors.Join(config.checkAPIClientCA(), config.checkSigning()); err != nil {
+	if err = errors.Join(config.checkAPIClientCA(), config.checkSigning(), config.Console.check()); err != nil {
 		return nil, err
 	}
 	if s.cut, err = cut.FromEnv(config.Place); err != nil {
@@ -61,6 +64,9 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	}
 	if config.Listen.Join != "" {
 		addresses["join"] = config.Listen.Join
+	}
+	if config.Console != nil {
+		addresses["console"] = config.Listen.Console
 	}
 	if s.listeners, err = process.Listen(addresses); err != nil {
 		return nil, err
@@ -80,6 +86,9 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 		Listener: s.listeners["admin"], Metrics: env.Metrics, Ready: s.ready, Status: func() any { return s.status() }, Log: s.log,
 	}
 	if err = errors.Join(env.Metrics.Register(s.statusMetrics()), env.Metrics.Register(loadMetrics{s.loads.Reader})); err != nil {
+		return nil, err
+	}
+	if err = s.openSignOn(); err != nil {
 		return nil, err
 	}
 	return s, s.openAPI(s.backend)
@@ -149,6 +158,12 @@ func (s *Server) Run(ctx context.Context) error {
 	ctx, drained := untilDrained(serving)
 	group.Go(func() error { defer drained(); return s.api.Run(serving) })
 	group.Go(func() error { return s.admin.Run(serving) })
+	for _, issuer := range s.issuers {
+		group.Go(func() error { issuer.Keys.Run(ctx); return nil })
+	}
+	if s.console != nil {
+		group.Go(func() error { return s.config.ServeConsole(serving, *s.console) })
+	}
 	group.Go(func() error { return s.identity.Run(ctx, s.log) })
 	group.Go(func() error { return s.raftID.Run(ctx, s.log) })
 	group.Go(func() error { return s.cut.Run(ctx, s.log) })

@@ -30,6 +30,15 @@ type Server struct {
 	Versions map[string]string `json:"versions"`
 	// Clusters are those of Kubernetes.
 	Clusters []Cluster `json:"clusters"`
+	Issuers  []Issuer  `json:"issuers,omitempty"`
+}
+
+// Issuer is the result of fetching and saving the keys of an OpenID Connect provider.
+type Issuer struct {
+	URL string `json:"url"`
+	// Keys counts the keys in use. After an Error, they may be old.
+	Keys  int    `json:"keys"`
+	Error string `json:"error,omitempty"`
 }
 
 // Route is the result of a new connection to a port of another process.

@@ -39,6 +39,8 @@ type Console struct {
 	now func() time.Time
 	// invite returns the path of a new one-time link. It may be nil.
 	invite func() string
+	// signedIn says that a server serves this Console, for one session.
+	signedIn bool
 
 	mu      sync.Mutex
 	renders map[renderKey]*sharedRender

@@ -204,10 +204,6 @@ func (a *Authority) Certify(ctx context.Context, r Request, key crypto.PublicKey
 }
 
 func (r Request) template() (*x509.Certificate, error) {
-	spiffe, err := r.ID.SPIFFE()
-	if err != nil {
-		return nil, err
-	}
 	template, err := newTemplate(pkix.Name{CommonName: r.ID.Name, Organization: r.Organizations}, r.Validity)
 	if err != nil {
 		return nil, err
@@ -220,7 +216,13 @@ func (r Request) template() (*x509.Certificate, error) {
 	if r.ID.Role == identity.RoleOperator { // operators never act as servers
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
-	template.URIs = []*url.URL{spiffe.URL()}
+	if !onlyCommonName(r.ID) {
+		spiffe, err := r.ID.SPIFFE()
+		if err != nil {
+			return nil, err
+		}
+		template.URIs = []*url.URL{spiffe.URL()}
+	}
 	for _, host := range r.Hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)

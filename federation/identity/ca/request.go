@@ -1,6 +1,7 @@
 package ca
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -48,7 +49,24 @@ func ValidateDomain(domain string) error {
 	return nil
 }
 
+// onlyCommonName reports whether an operator's name, such as an email address, doesn't fit into a SPIFFE ID. The API reads only the CN.
+func onlyCommonName(id identity.ID) bool {
+	return id.Role == identity.RoleOperator && !segment.MatchString(id.Name) && identity.ValidateUsername(id.Name) == nil
+}
+
+// Names reports whether a certificate has the requested identity.
+func (r Request) Names(cert *x509.Certificate) bool {
+	if onlyCommonName(r.ID) {
+		return len(cert.URIs) == 0 && cert.Subject.CommonName == r.ID.Name
+	}
+	id, err := identity.FromCertificate(cert)
+	return err == nil && id == r.ID
+}
+
 func validateName(id identity.ID) error {
+	if onlyCommonName(id) {
+		return nil
+	}
 	parts := strings.Split(id.Name, "/")
 	for _, part := range parts {
 		if !segment.MatchString(part) || part == "." || part == ".." {

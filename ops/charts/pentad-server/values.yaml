@@ -12,8 +12,14 @@ newEstateUntil: "1970-01-01T00:00:00Z"
 joinTokenSecret: ""
 # Run the pod without a server, for `pentad recover` and `pentad restore`.
 maintenance: false
-# Further fields of the server's configuration: deadAfter, electionTimeout, roundTrip, audit, and signing.validity.
+# Further fields of the server's configuration: deadAfter, electionTimeout, roundTrip, audit, issuers, and signing.validity.
 config: {}
+# A server with an address `console`, such as "hz-a.pentad.example:7405", serves the console. See docs/guides/access/sign-on.md.
+console:
+  secretName: pentad-console # with tls.crt and tls.key, which browsers trust
+  clientID: pentad
+  clientSecretName: "" # for a confidential client: a Secret with the key `secret`
+  scopes: []
 
 image:
   repository: pentad.dev/pentad

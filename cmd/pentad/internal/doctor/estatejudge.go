@@ -40,6 +40,7 @@ func judgeEstate(e estate, version string, now time.Time) *report {
 	}
 	r.clocks("this machine", map[string]*offset{"this machine": {}, e.Best.Name: clocks[e.Best.Name]}, warning)
 	r.quorum(e.Summary)
+	r.issuers(e.measured())
 	r.routes(e.measured())
 	r.versions(e, version)
 	r.clusters(e.Summary)

@@ -60,6 +60,7 @@ type settings struct {
 	Listen                                  map[string]string
 	Certificates, RaftCertificates, Signing identity.Files
 	Servers                                 []struct{ Name, Raft, GRPC, Join string }
+	Console                                 struct{ Cert string }
 	// Relays has addresses, or objects with a name and an address.
 	Relays []any
 	Agent  struct{ Permits []string }
@@ -119,6 +120,7 @@ func readMachine(path, kind string) (*machine, error) {
 	add("certificates", m.Certificates.Cert, m.Certificates.CA)
 	add("raftCertificates", m.RaftCertificates.Cert, m.RaftCertificates.CA)
 	add("signing", m.Signing.Cert, m.Certificates.CA)
+	add("console", m.Console.Cert, m.Console.Cert)
 	if m.APIClientCA != "" {
 		m.certificates = append(m.certificates, checkup.ReadCAs("apiClientCA", m.APIClientCA))
 	}

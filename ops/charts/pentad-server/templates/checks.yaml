@@ -21,3 +21,9 @@
     {{- fail (printf "certificates.certManager.raftIssuerRef: %q is also issuerRef: give Raft its own CA" .issuerRef.name) }}
   {{- end }}
 {{- end }}
+{{- if (include "pentad-server.self" . | fromJson).console }}
+  {{- $audiences := list }}{{ with .Values.config.issuers }}{{ $audiences = (first .).issuer.audiences }}{{ end }}
+  {{- if not (has .Values.console.clientID $audiences) }}
+    {{- fail (printf "console.clientID: %q must be one of config.issuers[0].issuer.audiences: %v" .Values.console.clientID $audiences) }}
+  {{- end }}
+{{- end }}

@@ -10,7 +10,7 @@ spec:
   # A server becomes ready only after the others have reached it.
   publishNotReadyAddresses: true
   ports:
-  {{- range $name, $address := pick $self "raft" "grpc" "api" "join" }}
+  {{- range $name, $address := pick $self "raft" "grpc" "api" "join" "console" }}
   {{- $port := splitList ":" $address | last }}
   - {name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }}{{ if eq $type "NodePort" }}, nodePort: {{ $port }}{{ end }}}
   {{- end }}
@@ -20,7 +20,7 @@ spec:
   podSelector: {matchLabels: {{ include "pentad-server.selects" . }}}
   policyTypes: [Ingress]
   ingress:
-  - ports: [{port: 7400}, {port: 7401}, {port: 7402}, {port: 7404}]
+  - ports: [{port: 7400}, {port: 7401}, {port: 7402}, {port: 7404}{{ if $self.console }}, {port: 7405}{{ end }}]
   # The admin port has no authentication.
   - ports: [{port: 7403}]
     from:

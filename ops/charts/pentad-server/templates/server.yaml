@@ -1,3 +1,4 @@
+{{- $console := (include "pentad-server.self" . | fromJson).console }}
 {{- $config := include "pentad-server.config" . }}{{ $own := .Values.server }}{{ $selects := include "pentad-server.selects" . -}}
 {{ include "pentad-server.object" (list . "v1" "ConfigMap" "pentad-server") }}
 data:
@@ -58,6 +59,9 @@ spec:
         - {name: api, containerPort: 7402}
         - {name: admin, containerPort: 7403}
         - {name: join, containerPort: 7404}
+        {{- if $console }}
+        - {name: console, containerPort: 7405}
+        {{- end }}
         resources: {{ $own.resources | default dict | toJson }}
         securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
         # Only readiness depends on the other servers. A restart would not bring a quorum back, and discovery works without one.
@@ -82,6 +86,12 @@ spec:
           - secret: {name: {{ quote .Values.certificates.secretName }}}
           {{- range include "pentad-server.issued" . | fromYamlArray }}
           - secret: {name: pentad-{{ . }}-tls, items: [{key: tls.crt, path: {{ . }}.pem}, {key: tls.key, path: {{ . }}.key}]}
+          {{- end }}
+          {{- if $console }}
+          - secret: {name: {{ quote .Values.console.secretName }}, items: [{key: tls.crt, path: console.pem}, {key: tls.key, path: console.key}]}
+          {{- with .Values.console.clientSecretName }}
+          - secret: {name: {{ quote . }}, items: [{key: secret, path: console.secret}]}
+          {{- end }}
           {{- end }}
       {{- with .Values.joinTokenSecret }}
       - {name: join, secret: {secretName: {{ quote . }}, defaultMode: 288, optional: true}}
