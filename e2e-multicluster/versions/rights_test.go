@@ -32,8 +32,8 @@ func (e *estate) issueCertificates() (kept func()) {
 	e.must(os.WriteFile(filepath.Join(dir, "servers.yaml"), fmt.Appendf(nil, "servers: [{name: hz-a, api: %q}]", e.site.API()[0]), 0o600))
 	users := map[string]*http.Client{}
 	for name, group := range map[string]string{"ada": v1alpha1.AdminGroup, "vic": v1alpha1.ViewerGroup, "tea": team} {
-		out := filepath.Join(e.TempDir(), name)
-		e.released.pentad(e.T, "certs", "issue", "operator", name, "--group", group, "--dir", dir, "--out-dir", out)
+		out := filepath.Join(dir, "operator", name)
+		e.released.pentad(e.T, "certs", "issue", "operator", name, "--group", group, "--dir", dir)
 		config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(out, "kubeconfig"))
 		e.must(err)
 		users[group], err = rest.HTTPClientFor(config)

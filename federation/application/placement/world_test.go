@@ -196,3 +196,12 @@ func (m *team) settles(want string) {
 		}
 	}
 }
+
+func (w *world) Unitization(name string) (*v1alpha1.Unitization, bool) {
+	for u := range w.Unitizations() {
+		if u.Name == name {
+			return u, true
+		}
+	}
+	return nil, false
+}
