@@ -22,9 +22,9 @@ import (
 	"k8s.io/kube-openapi/pkg/common"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/apiserver/registry"
 	"pentad.dev/pentad/federation/intent"
-	"pentad.dev/pentad/federation/internal/actor"
 )
 
 const (

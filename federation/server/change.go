@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // Change implements the Membership service.

@@ -13,9 +13,9 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // maxReason is the largest length of an abort's reason, in bytes.

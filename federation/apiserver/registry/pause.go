@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/internal/actor"
+	"pentad.dev/pentad/federation/apiserver/actor"
 )
 
 // stampPause records in a new or changed pause of the controllers which user requested it, and when. So no user can

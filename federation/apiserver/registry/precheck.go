@@ -10,7 +10,7 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/internal/actor"
+	"pentad.dev/pentad/federation/apiserver/actor"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/internal/actor"
+	"pentad.dev/pentad/federation/apiserver/actor"
 )
 
 // changeCause is the annotation in which users of Kubernetes say why they change an object.

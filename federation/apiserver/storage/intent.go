@@ -13,9 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/federation/internal/actor"
 )
 
 // ErrNotWritten means that a Backend didn't apply a command, and never will.
