@@ -1,7 +1,11 @@
 package server
 
 import (
+	"bytes"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -171,5 +175,26 @@ func TestNoObjectSpansTwoEnvironments(t *testing.T) {
 	plan, _ := v1alpha1.Get[*v1alpha1.RecoveryPlan](e.declared(), "lab")
 	if got := strings.Join(v1alpha1.EnvironmentsOf(plan, e.declared()), " "); got != "production staging" {
 		t.Errorf("the plan is in %s, want production and staging", got)
+	}
+}
+
+// A third server can learn the user's group only from the command in the Raft log.
+func TestAFollowerPassesTheActorOn(t *testing.T) {
+	t.Parallel()
+	e := newTenantEstate(t, 3)
+	third := e.configs[(e.at+1)%3]
+	for group, request := range map[string][2]string{
+		"team:by-object": {"PATCH centers/shop", `{"metadata":{"labels":{"a":"b"}}}`},
+		"team:by-order":  {"POST /pentad/servers/" + third.Name, `{"order":"demote","force":true}`},
+	} {
+		eventually(t, request[0], patient, func() bool { return e.do(asAdmin+" "+group, request[0], request[1]).code < 300 })
+		eventually(t, group+" in the log", patient, func() (found bool) {
+			_ = filepath.WalkDir(third.DataDir, func(path string, _ fs.DirEntry, _ error) error {
+				content, _ := os.ReadFile(path)
+				found = found || bytes.Contains(content, []byte(group))
+				return nil
+			})
+			return found
+		})
 	}
 }
