@@ -58,6 +58,10 @@ func newSignOnDesk(t *testing.T) *signOnDesk {
 	suite.Need(t, suite.Command("kubectl", "kubectl 1.24 or later, or build tools/kubectl"))
 	console := loopback.Address(t)
 	d := &signOnDesk{T: t, dir: t.TempDir(), api: loopback.Address(t), console: "https://" + console}
+	if dir, err := os.MkdirTemp("/dev/shm", "pentad-sign-on"); err == nil { // a server ends if a busy disk stalls
+		d.dir = dir
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	}
 	d.provider = signontest.Start(t, d.console+"/callback")
 	d.write("server.yaml", fmt.Sprintf(signOnServer, loopback.Address(t), loopback.Address(t), d.api, loopback.Address(t), console, d.provider.Issuer, d.provider.CA))
 	d.write("sso.pem", "\ufeff"+strings.ReplaceAll(d.provider.CA, "\n", "\r\n"))

@@ -74,7 +74,7 @@ func objects[T any](t *testing.T, kind, set string) (all []T) {
 const certManager = "certificates.certManager.enabled=true,certificates.certManager.domain=pentad.example"
 
 const console = "servers[0].console=a.example:443,servers[1].console=b.example:7405,console.clientSecretName=client," +
-	"config.issuers[0].issuer.url=https://sso.example,config.issuers[0].issuer.audiences[0]=pentad,config.issuers[0].claimMappings.username.claim=email"
+	"config.issuers[0].issuer.url=https://sso.example,config.issuers[0].issuer.audiences[0]=pentad-console,config.issuers[0].claimMappings.username.claim=email"
 
 func TestTheConsoleGetsItsPortAndSecrets(t *testing.T) {
 	out, err := render(t, console)

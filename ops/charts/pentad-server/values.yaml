@@ -17,7 +17,7 @@ config: {}
 # A server with an address `console`, such as "hz-a.pentad.example:7405", serves the console. See docs/guides/access/sign-on.md.
 console:
   secretName: pentad-console # with tls.crt and tls.key, which browsers trust
-  clientID: pentad
+  clientID: pentad-console
   clientSecretName: "" # for a confidential client: a Secret with the key `secret`
   scopes: []
 
