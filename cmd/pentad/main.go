@@ -95,7 +95,7 @@ report).`,
 		group("Deploy", pack.NewCommand(), app.NewCommand(), app.NewRemovalCommand()),
 		group("Move traffic", newRecoveryCommand(), newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand(), entry.NewCommand()),
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
-		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(),
+		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(), newBreakGlassCommand(),
 			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)...)
 }

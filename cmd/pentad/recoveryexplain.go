@@ -54,6 +54,7 @@ func recoveryState(r *v1alpha1.Recovery) string {
 func writeRecovery(out io.Writer, e recoveryexplain.Explanation) {
 	r := e.Recovery
 	plain.Line(out, "%s: %s", r.Name, recoveryTitle(r))
+	cli.WriteWaiting(out, r)
 	writeRecoverySteps(out, e.Steps, r.Status.StartedAt != nil)
 	writePlan(out, recoveryexplain.Moves(r))
 	if len(e.Findings) > 0 {

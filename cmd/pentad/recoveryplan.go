@@ -209,7 +209,7 @@ func newRecoveryArmCommand() *cobra.Command {
 					return err
 				}
 			}
-			if _, err = c.RecoveryPlans().Decide(cmd.Context(), p.Name, v1alpha1.RecoveryApprove, d); err == nil {
+			if p, err = c.RecoveryPlans().Decide(cmd.Context(), p.Name, v1alpha1.RecoveryApprove, d); err == nil && !cli.WriteWaiting(cmd.OutOrStdout(), p) {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s is armed. `pentad recovery disarm %[1]s` ends that.\n", p.Name)
 			}
 			return refusedAsUsage(err)

@@ -63,6 +63,7 @@ func followRecovery(cmd *cobra.Command, c *client.Client, r *v1alpha1.Recovery) 
 		p.terminal = term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb"
 	}
 	defer p.erase()
+	cli.WriteWaiting(p.out, r)
 	if r.Status.Phase == v1alpha1.RecoveryRunning {
 		plain.Line(p.out, "%s is running. Ctrl-C doesn't stop it; %s.", r.Name, again)
 	}

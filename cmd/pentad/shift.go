@@ -73,6 +73,7 @@ func newShiftApproveCommand() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
+			cli.WriteWaiting(cmd.OutOrStdout(), s)
 			return nil
 		}),
 	}

@@ -25,6 +25,7 @@ func writeVerdict(out io.Writer, pages []page) {
 		writeStoresVerdict(out, pages)
 		writeApplicationsVerdict(out, pages)
 		writeRecoveries(out, pages)
+		writeChangeControl(out, pages)
 		fmt.Fprintln(out)
 	}
 }

@@ -72,6 +72,9 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 	writeAllChecks(out, s, waiting)
 	writeMeasured(out, waiting.Moves)
 	writeWaiting(out, waiting)
+	if cli.WriteWaiting(out, s); len(s.Status.Approvals) > 0 && s.Status.ApprovedBy != "" {
+		plain.Line(out, "approved by %s", s.Status.ApprovedBy)
+	}
 	if strings.HasPrefix(s.Status.Message, v1alpha1.SwitchoverUnserved) {
 		fmt.Fprintln(out, "This was the state when it ended. `pentad status` shows the present one.")
 	}
@@ -170,6 +173,7 @@ Disaster, they also refuse it while a target cell has no ready instance (docs/gu
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
+			cli.WriteWaiting(cmd.OutOrStdout(), s)
 			return nil
 		}),
 	}

@@ -250,6 +250,16 @@ type Approval struct {
 	// step identifies the step of a Recovery or a rollout that was approved. Empty: the whole plan.
 	// +optional
 	Step string `json:"step,omitempty"`
+	// action is set in status.approvals: approve, skip or retry. In an Application, unfreeze says that the generation in planHash may roll
+	// out during a change freeze, while the operator's break-glass lasts.
+	// +optional
+	Action string `json:"action,omitempty"`
+	// ignorePrecheck says that the operator accepts a red precheck.
+	// +optional
+	IgnorePrecheck bool `json:"ignorePrecheck,omitempty"`
+	// waits says that no second person has agreed. Such an approval counts for 24 hours, and only for its planHash.
+	// +optional
+	Waits bool `json:"waits,omitempty"`
 	// breakGlass is the operator's reason for breaking the glass, if this approval needed no second one because of that.
 	// +optional
 	BreakGlass string `json:"breakGlass,omitempty"`

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	kjson "sigs.k8s.io/json"
 
@@ -93,6 +92,11 @@ func (e *entry) target(kind, name, uid string) (*Object, field.ErrorList) {
 	if e.f.acting(kind) == nil {
 		return nil, field.ErrorList{field.Invalid(kindPath, kind, "must be a kind that acts")}
 	}
+	return e.named(kind, name, uid)
+}
+
+// named is target for any kind that has a description.
+func (e *entry) named(kind, name, uid string) (*Object, field.ErrorList) {
 	stored, ok := e.state.get(kind, name)
 	if !ok || string(stored.decoded.GetUID()) != uid {
 		return nil, field.ErrorList{notFound(namePath, name,
@@ -139,7 +143,11 @@ func (e *entry) applyStep(u *intentpb.UpdateStatus, referenced bool) Result {
 
 // applyAct carries out a decision of an operator.
 func (e *entry) applyAct(a *intentpb.Act, by string) Result {
-	stored, errs := e.target(a.GetKind(), a.GetName(), a.GetUid())
+	target := e.target
+	if a.GetKind() == v1alpha1.KindEstate { // it has an action, but no controller
+		target = e.named
+	}
+	stored, errs := target(a.GetKind(), a.GetName(), a.GetUid())
 	if len(errs) > 0 {
 		return e.refuse(errs)
 	}
@@ -154,13 +162,10 @@ func (e *entry) applyAct(a *intentpb.Act, by string) Result {
 	if len(errs) > 0 {
 		return e.refuse(errs)
 	}
+	if glass, ok := body.(*v1alpha1.BreakGlassRequest); ok {
+		return e.breakGlass(stored, glass)
+	}
 	return e.act(stored, a.GetAction(), body, by)
-}
-
-func (e *entry) act(stored *Object, action string, body runtime.Object, by string) Result {
-	next := copied(stored)
-	errs := e.f.acting(stored.Kind).Act(e.view(), next.decoded, contract.Action{Name: action, Body: body, By: by, At: e.at})
-	return e.storeStatus(errs, stored, next, nil)
 }
 
 // storeStatus ends a command that has written a status into next, a copy of stored. If nothing has changed, it takes no revision.

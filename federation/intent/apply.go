@@ -36,7 +36,7 @@ func (f *FSM) Apply(index uint64, encoded []byte) []byte {
 
 // begin starts an entry on a copy of the state.
 func (f *FSM) begin(index uint64, command *intentpb.Command) *entry {
-	e := &entry{f: f, state: f.state, at: proposedAt(command)}
+	e := &entry{f: f, state: f.state, at: proposedAt(command), actor: command.GetActor()}
 	e.state.applied = index
 	if e.state.incarnation == 0 {
 		e.state.begin(uint64(unixSeconds(command)))

@@ -38,6 +38,10 @@ type entry struct {
 	drained []*Object
 	// dependents holds the objects whose owner the entry deletes.
 	dependents []dependent
+	// actor is the user who asked for the command, or nil.
+	actor *intentpb.Actor
+	// approvals holds the new status.approvals of Switchovers, by name.
+	approvals map[string][]v1alpha1.Approval
 }
 
 // execute carries out a command. The caller keeps the changed state only if the result is OK.
@@ -117,6 +121,9 @@ func (e *entry) refuse(errs field.ErrorList) Result {
 // command's own object. So the revision in the result is the last one of the entry. Object is nil for a deletion, and
 // prev for a creation. Both are nil for a command that isn't about one object.
 func (e *entry) finish(errs field.ErrorList, object, prev *Object) Result {
+	if len(errs) == 0 && (object != nil || prev != nil) {
+		errs = e.controlWrite(object, prev)
+	}
 	if len(errs) > 0 {
 		return e.refuse(errs)
 	}

@@ -62,6 +62,10 @@ func levelOf(command *intentpb.Command) uint32 {
 			}
 		}
 		return MeasuredLevel
+	case *intentpb.Command_Approve:
+		if o.Approve.GetIgnorePrecheck() {
+			return v1alpha1.TenantsLevel
+		}
 	case *intentpb.Command_Resync:
 		return degradedLevel
 	case *intentpb.Command_RaiseLevel:

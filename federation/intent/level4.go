@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"google.golang.org/protobuf/proto"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -24,6 +25,10 @@ func (v View) Compatible(command *intentpb.Command) *intentpb.Command {
 	}
 	old := &intentpb.Command{Id: command.GetId(), ProposedAtUnixMs: command.GetProposedAtUnixMs(), Operation: command.GetOperation()}
 	switch a, u := command.GetAct(), command.GetUpdateStatus(); {
+	case command.GetApprove().GetIgnorePrecheck():
+		approve := proto.CloneOf(command.GetApprove())
+		approve.IgnorePrecheck = false
+		old.Operation = &intentpb.Command_Approve{Approve: approve}
 	case a.GetKind() == v1alpha1.KindTrafficShift:
 		var d v1alpha1.ShiftDecision
 		if json.Unmarshal(a.GetBody(), &d) == nil {

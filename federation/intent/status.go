@@ -167,7 +167,7 @@ func (e *entry) switchoverStatus(o *v1alpha1.Switchover, s *switchover.Switchove
 	status.Phase, status.PlanHash, status.ApprovedBy = v1alpha1.SwitchoverPhase(s.Phase.String()), s.Hash, s.Approver
 	status.FreezeEpoch, status.CommitEpoch = decimal(s.Freeze), decimal(s.Commit)
 	status.WaitedOut, status.Message = s.WaitedOut, s.Message
-	status.Plan = plannedMoves(s.Plan)
+	status.Plan, status.Approvals = plannedMoves(s.Plan), e.approvalsOf(o)
 	for _, m := range s.Plan.Stores {
 		status.StorePlan = append(status.StorePlan, v1alpha1.PlannedStore{
 			Store: m.Store, Primary: m.Primary, ToPrimary: m.Target,

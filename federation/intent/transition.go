@@ -111,9 +111,7 @@ func (e *entry) approve(a *intentpb.Approve) field.ErrorList {
 			return fieldErrors(problems)
 		}
 	}
-	return e.advance(switchover.Approve{
-		Name: o.Name, UID: a.GetUid(), Hash: a.GetPlanHash(), Approver: a.GetApprover(), Plan: plan,
-	})
+	return e.approvePlan(o, a, plan)
 }
 
 func (e *entry) ackFreeze(a *intentpb.AckFreeze) field.ErrorList {

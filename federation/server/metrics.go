@@ -68,6 +68,9 @@ var (
 	gaugePlans      = number("server_recovery_plans", "1 for each RecoveryPlan, with its condition Ready; only while a leader is known.", "plan", "ready")
 	gaugeRecoveries = number("server_recoveries", "1 for each Recovery that has not ended; only while a leader is known.", "recovery", "mode", "phase")
 
+	gaugeGlass   = number("server_break_glass", "1 for each user who has broken the glass in the last hour, also after an early end.", "user")
+	gaugeFreezes = number("server_change_freezes", "1 for each active ChangeFreeze.", "freeze")
+
 	gaugeStoreChecks = number("server_store_checks", "Checks of a store with keepers, by light.", "store", "light")
 	gaugeStoreLag    = number("server_store_lag_seconds", "The age of the oldest write that a standby lacks; only while it is up.", "store", "member")
 	gaugeStoreCare   = number("server_store_maintenance_timestamp_seconds", "When the maintenance of a member began, unix time.", "store", "member", "state")
@@ -82,6 +85,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
 		gaugeShifts, gaugeObjects, gaugeStalled, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
 		gaugeOutages, gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost, gaugePlans, gaugeRecoveries,
+		gaugeGlass, gaugeFreezes,
 	} {
 		out <- d
 	}
@@ -124,6 +128,12 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 		for _, r := range s.Recoveries {
 			gauge(gaugeRecoveries, 1, r.Name, string(r.Mode), string(r.Phase))
 		}
+	}
+	for _, g := range s.Changes.BreakGlass {
+		gauge(gaugeGlass, 1, g.User)
+	}
+	for _, f := range s.Changes.Freezes {
+		gauge(gaugeFreezes, 1, f.Name)
 	}
 	stale, oldest := 0, 0.0
 	for _, f := range s.Feeds {

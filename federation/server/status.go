@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/changecontrol"
 	"pentad.dev/pentad/internal/overview"
 	"pentad.dev/pentad/process"
 )
@@ -41,6 +42,7 @@ func (s *Core) status() Status {
 		Feeds: s.feeds.Report(), Peers: s.follower.Status(), PeerCenters: centers,
 		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(), Stores: s.storeStatuses(),
 		Plans: s.planStatuses(), Recoveries: s.recoveryStatuses(), FailingEntries: s.failingEntries(),
+		Changes: changecontrol.Summarize(s.machine.View().Lookup(), time.Now()),
 	}
 }
 

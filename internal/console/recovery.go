@@ -187,7 +187,7 @@ func showPlan(v *view) (templ.Component, error) {
 	if err != nil {
 		found = &answers.RecoveryPlan{Readiness: answers.Readiness{Findings: []answers.PlanFinding{{Check: "server", Finding: err.Error()}}}}
 	}
-	return planPage(v, plan, found.Readiness, runs), nil
+	return withWaiting(v, plan, planPage(v, plan, found.Readiness, runs)), nil
 }
 
 func showRun(v *view) (templ.Component, error) {
@@ -208,7 +208,7 @@ func showRun(v *view) (templ.Component, error) {
 			e.Details = []string{"the prechecks are unknown: " + err.Error()}
 		}
 	}
-	return runPage(v, r, e, reportOf(v, r)), nil
+	return withWaiting(v, r, runPage(v, r, e, reportOf(v, r))), nil
 }
 
 // reportOf dates a report by its data, so that the bars of running steps stop growing when the servers stop answering.

@@ -87,7 +87,7 @@ func runDecision(decision string) action {
 			return nil, err
 		}
 		d := v1alpha1.RecoveryDecision{Step: v.Query("step"), Reason: v.Posted("reason"), IgnorePrecheck: v.Posted("ignore-precheck") == "yes"}
-		c := &confirmation{button: decisionLabel(v, decision), back: runsPath + r.Name, body: runDecisionBody(ctx, v, r, decision)}
+		c := &confirmation{button: decisionLabel(v, decision), back: runsPath + r.Name, body: withWaiting(v, r, runDecisionBody(ctx, v, r, decision))}
 		c.title = v.T("%s: %s", c.button, runTitle(v, r.Spec, r.Status.Evacuate))
 		args := []string{"recovery", decision, r.Name}
 		if d.Step != "" {

@@ -32,7 +32,7 @@ func showApplication(v *view) (templ.Component, error) {
 	clusters := slices.DeleteFunc(sortedByTone(found.Clusters, appClusterTone), func(c answers.ApplicationCluster) bool {
 		return !v.Matches(c.Cluster, c.Center)
 	})
-	return applicationPage(v, o, newAppRow(o, found.Application), found.About, paginate(v, clusters)), nil
+	return withWaiting(v, o, applicationPage(v, o, newAppRow(o, found.Application), found.About, paginate(v, clusters))), nil
 }
 
 // appDecision is an action of an Application, with the label and the class of its button.
@@ -75,7 +75,7 @@ func (d appDecision) prepare(ctx context.Context, v *view) (*confirmation, error
 	}
 	undoes := d.action == v1alpha1.ApplicationRollback
 	return &confirmation{
-		title: v.Word(d.label) + " " + o.Name, button: v.Word(d.label), body: appConfirmation(v, o, d.effect(v, after)), shown: shown,
+		title: v.Word(d.label) + " " + o.Name, button: v.Word(d.label), body: withWaiting(v, o, appConfirmation(v, o, d.effect(v, after))), shown: shown,
 		danger: undoes, reason: undoes, command: commandLine("app", d.action, o.Name, "--release", release), back: "/applications/" + o.Name,
 		do: func() error {
 			_, err := v.Client().Applications().Decide(ctx, o.Name, d.action, v1alpha1.ApplicationDecision{Release: release, Reason: v.Posted("reason")})

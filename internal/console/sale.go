@@ -47,7 +47,7 @@ func showShift(v *view, name string) (templ.Component, error) {
 	found, err := read(v, name, func(ctx context.Context, c *client.Client) (*answers.Shift, error) {
 		return c.TrafficShifts().Explain(ctx, name)
 	})
-	return salePage(v, o, found, err), nil
+	return withWaiting(v, o, salePage(v, o, found, err)), nil
 }
 
 // saleService returns the service that the user has chosen, or else the first. The shift must have one.
@@ -230,7 +230,7 @@ func (d saleDecision) prepare(ctx context.Context, v *view) (*confirmation, erro
 	if d.force {
 		c.typed, args = o.Name, append(args, "--force")
 	}
-	c.body, c.command, c.back = saleConfirmation(v, v.Word(d.effect), o, plan), commandLine(args...), "/sale/"+o.Name
+	c.body, c.command, c.back = withWaiting(v, o, saleConfirmation(v, v.Word(d.effect), o, plan)), commandLine(args...), "/sale/"+o.Name
 	c.do = func() error {
 		_, err := shifts.Decide(ctx, o.Name, d.action, decision)
 		return err

@@ -44,9 +44,9 @@ func showSwitchover(v *view) (templ.Component, error) {
 		return nil, err
 	}
 	key := s.Name + " " + string(s.Status.Phase) // the explanation of an earlier phase would contradict the page
-	return switchoverPage(v, s, orUnexplained(read(v, key, func(ctx context.Context, c *client.Client) (*answers.Explanation, error) {
+	return withWaiting(v, s, switchoverPage(v, s, orUnexplained(read(v, key, func(ctx context.Context, c *client.Client) (*answers.Explanation, error) {
 		return c.ExplainSwitchover(ctx, s.Name)
-	}))), nil
+	})))), nil
 }
 
 func orUnexplained(e *answers.Explanation, err error) *answers.Explanation {
@@ -83,7 +83,7 @@ func switchoverDecision(decision string) action {
 		c := &confirmation{button: decisionLabel(v, decision), back: switchoversPath + s.Name}
 		c.title = v.T("%s: %s", c.button, s.Name+" · "+modeWord(v, s.Spec.Mode))
 		c.body = templ.ComponentFunc(func(rendering context.Context, w io.Writer) error {
-			return switchoverInView(v, s, orUnexplained(v.Client().ExplainSwitchover(ctx, s.Name)), decision).Render(rendering, w)
+			return withWaiting(v, s, switchoverInView(v, s, orUnexplained(v.Client().ExplainSwitchover(ctx, s.Name)), decision)).Render(rendering, w)
 		})
 		if s.Spec.Mode == v1alpha1.SwitchoverDisaster && (decision == "approve" || s.Status.Phase.Running()) {
 			c.typed, c.danger = cmp.Or(evacuated(*cmp.Or(s.Spec.Evacuate, &v1alpha1.Evacuation{})), s.Name), true

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/survey"
+	"pentad.dev/pentad/internal/changecontrol"
 	"pentad.dev/pentad/process"
 )
 
@@ -68,6 +69,8 @@ type Status struct {
 	Recoveries []RecoveryStatus `json:"recoveries,omitempty"`
 	// FailingEntries names the Entries whose condition Ready is False.
 	FailingEntries []string `json:"failingEntries,omitempty"`
+	// Changes has the active freezes, the broken glasses and the approvals that wait for a second person.
+	Changes changecontrol.Summary `json:"changes,omitzero"`
 	// Stores sums up the Stores that have keepers.
 	Stores []StoreStatus `json:"stores,omitempty"`
 	// Peers are the connections to the other servers.

@@ -305,6 +305,12 @@ groups:
     annotations:
       summary: "Recovery {{ $labels.recovery }} waits for a person: see pentad recovery explain"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-recovery-waits-for-a-person
+  - alert: PentadBreakGlass
+    expr: max by (user) (pentad_server_break_glass) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.user }} has broken the glass in the last hour: see pentad status"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#somebody-has-broken-the-glass
   - alert: PentadEntryNotReady
     expr: max(sum without (phase) (pentad_server_objects{kind="Entry",phase!="Written"})) > 0
     for: 2m

@@ -4746,6 +4746,27 @@ func schema_pentaddev_pentad_crds_v1alpha1_Approval(ref common.ReferenceCallback
 							Format:      "",
 						},
 					},
+					"action": {
+						SchemaProps: spec.SchemaProps{
+							Description: "action is set in status.approvals: approve, skip or retry. In an Application, unfreeze says that the generation in planHash may roll out during a change freeze, while the operator's break-glass lasts.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"ignorePrecheck": {
+						SchemaProps: spec.SchemaProps{
+							Description: "ignorePrecheck says that the operator accepts a red precheck.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"waits": {
+						SchemaProps: spec.SchemaProps{
+							Description: "waits says that no second person has agreed. Such an approval counts for 24 hours, and only for its planHash.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"breakGlass": {
 						SchemaProps: spec.SchemaProps{
 							Description: "breakGlass is the operator's reason for breaking the glass, if this approval needed no second one because of that.",

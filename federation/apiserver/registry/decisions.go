@@ -76,7 +76,7 @@ func (r *decisionREST) ProducesObject(string) any { return r.main.New() }
 // Create implements rest.NamedCreater.
 func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Object, validate rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	obj, err := r.main.Get(ctx, name, &metav1.GetOptions{})
+	obj, err := r.target(ctx, name, body, options)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func (r *mainREST) approve(ctx context.Context, body runtime.Object, object v1al
 		approver = who.GetName()
 	}
 	return &intentpb.Command{Operation: &intentpb.Command_Approve{Approve: &intentpb.Approve{
-		Switchover: s.Name, Uid: string(s.UID), PlanHash: approval.PlanHash, Approver: approver,
+		Switchover: s.Name, Uid: string(s.UID), PlanHash: approval.PlanHash, Approver: approver, IgnorePrecheck: approval.IgnorePrecheck,
 	}}}, nil
 }
 

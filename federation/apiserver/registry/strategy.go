@@ -69,6 +69,7 @@ func (s strategy) Validate(ctx context.Context, obj runtime.Object) field.ErrorL
 	object := obj.(v1alpha1.Object)
 	errs, _ := splitMissing(ctx, object, append(explainTimes(object, v1alpha1.Validate(object)), s.refs.refusals(object, nil)...))
 	errs = append(errs, s.refs.levelRefusals(ctx, object)...)
+	errs = append(errs, s.refs.controlRefusals(ctx, object, nil)...)
 	return shorten(errs)
 }
 
@@ -84,6 +85,7 @@ func (s strategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) f
 	errs = append(errs, v1alpha1.ValidateUpdate(object, was)...)
 	errs, _ = splitMissing(ctx, object, append(errs, s.refs.refusals(object, was)...))
 	errs = append(errs, s.refs.levelRefusals(ctx, object)...)
+	errs = append(errs, s.refs.controlRefusals(ctx, object, was)...)
 	return shorten(errs)
 }
 

@@ -58,6 +58,12 @@ func legalRelease(old, next *v1alpha1.ApplicationStatus, restored bool) error {
 	return nil
 }
 
+// BeginsStep reports whether next is in a later step of a rollout than old.
+func BeginsStep(old, next *v1alpha1.ApplicationStatus) bool {
+	from, to := old.Rollout, next.Rollout
+	return from != nil && to != nil && (to.Step > from.Step || len(to.Steps) > len(from.Steps))
+}
+
 func approved(at *v1alpha1.RolloutState) bool {
 	return !at.Steps[at.Step].Approval || at.ApprovedBy != ""
 }

@@ -108,6 +108,9 @@ func (r *run) attempt() (waits string, passed bool) {
 	case len(present)+len(absent) == 0 && len(at.Steps[at.Step].Clusters) > 0:
 		begin(s, r.Now)
 		pause(s, fmt.Sprintf("all clusters of step %d have left the placement, so the rollout must start again", at.Step+1))
+	case l.kind == noLag && r.Freeze != "" && (at.Activity == checking || at.Activity == draining && int(at.Step)+1 < len(at.Steps)):
+		r.watch.clock.position = "" // the wait doesn't count against the deadline
+		return "the next step waits, because " + r.Freeze, false
 	case l.kind == noLag || at.Activity == approving:
 		r.pass(present, absent)
 		return "", true

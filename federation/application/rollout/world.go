@@ -34,8 +34,10 @@ type World struct {
 	Clusters map[string]Cluster
 	// Switchover names a move that holds rollouts. Problem says why the spec can't be met.
 	Switchover, Problem string
-	Withdrawals         v1alpha1.Withdrawals
-	Releases            Releases
+	// Freeze describes the change freeze that keeps the next step from beginning, or is empty.
+	Freeze      string
+	Withdrawals v1alpha1.Withdrawals
+	Releases    Releases
 	// Select returns the clusters that a selector matches.
 	Select func(v1alpha1.ClusterSelector) []string
 	// InForce reports whether all relays have rendered the intent up to a revision.

@@ -1430,10 +1430,12 @@ type Approve struct {
 	Switchover string                 `protobuf:"bytes,1,opt,name=switchover,proto3" json:"switchover,omitempty"`
 	Uid        string                 `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
 	// plan_hash must be the hash of the plan. The state machine makes the plan again, and it must be the same.
-	PlanHash      string `protobuf:"bytes,3,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
-	Approver      string `protobuf:"bytes,4,opt,name=approver,proto3" json:"approver,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	PlanHash string `protobuf:"bytes,3,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
+	Approver string `protobuf:"bytes,4,opt,name=approver,proto3" json:"approver,omitempty"`
+	// ignore_precheck says that the approver accepts a red precheck. It exists from level 5.
+	IgnorePrecheck bool `protobuf:"varint,5,opt,name=ignore_precheck,json=ignorePrecheck,proto3" json:"ignore_precheck,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Approve) Reset() {
@@ -1492,6 +1494,13 @@ func (x *Approve) GetApprover() string {
 		return x.Approver
 	}
 	return ""
+}
+
+func (x *Approve) GetIgnorePrecheck() bool {
+	if x != nil {
+		return x.IgnorePrecheck
+	}
+	return false
 }
 
 // Abort rolls back a switchover before its commit.
@@ -6151,14 +6160,15 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
 	"\x0fexpect_revision\x18\x03 \x01(\x04R\x0eexpectRevision\x12\x10\n" +
-	"\x03uid\x18\x04 \x01(\tR\x03uid\"t\n" +
+	"\x03uid\x18\x04 \x01(\tR\x03uid\"\x9d\x01\n" +
 	"\aApprove\x12\x1e\n" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +
 	"switchover\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x1b\n" +
 	"\tplan_hash\x18\x03 \x01(\tR\bplanHash\x12\x1a\n" +
-	"\bapprover\x18\x04 \x01(\tR\bapprover\"Q\n" +
+	"\bapprover\x18\x04 \x01(\tR\bapprover\x12'\n" +
+	"\x0fignore_precheck\x18\x05 \x01(\bR\x0eignorePrecheck\"Q\n" +
 	"\x05Abort\x12\x1e\n" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +

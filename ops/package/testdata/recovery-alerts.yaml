@@ -31,3 +31,10 @@ tests:
   promql_expr_test:
   - {expr: &entries 'count(ALERTS{alertstate="firing",alertname="PentadEntryNotReady"})', eval_time: 2m, exp_samples: []}
   - {expr: *entries, eval_time: 3m, exp_samples: [{labels: '{}', value: 1}]}
+- interval: 1m
+  input_series:
+  - {series: 'pentad_server_break_glass{instance="a",user="alice"}', values: 1 stale}
+  - {series: 'pentad_server_break_glass{instance="b",user="alice"}', values: 1 stale}
+  promql_expr_test:
+  - {expr: &glass 'count(ALERTS{alertstate="firing",alertname="PentadBreakGlass"})', eval_time: 0m, exp_samples: [{labels: '{}', value: 1}]}
+  - {expr: *glass, eval_time: 1m, exp_samples: []}

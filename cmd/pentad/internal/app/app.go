@@ -51,6 +51,7 @@ func newDecisionCommand(action, short string) *cobra.Command {
 				return cli.AsUsage(err)
 			}
 			plain.Line(cmd.OutOrStdout(), "%s: %s: %s", o.Name, o.Status.Phase, o.Status.Message)
+			cli.WriteWaiting(cmd.OutOrStdout(), o)
 			return nil
 		}),
 	}

@@ -10,6 +10,7 @@ import (
 	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/internal/changecontrol"
 )
 
 // observe returns the input of the state machine, and the placement of the spec's content.
@@ -49,6 +50,7 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 	}
 	plan := releases.plan(v1alpha1.ReleaseRef{Digest: world.Digest})
 	world.Switchover, world.Problem = plan.Switchover, plan.Problem
+	world.Freeze = changecontrol.HoldsRollout(lookup, o, r.Now)
 	for name := range plan.Scales {
 		cluster := world.Clusters[name]
 		cluster.Placed, cluster.Standby, cluster.Target = true, plan.Standby[name], plan.Targets[name]

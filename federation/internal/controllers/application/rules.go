@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/internal/changecontrol"
 )
 
 // spareReleases is how many releases before the newest one are kept although nothing uses them.
@@ -42,6 +43,11 @@ func step(v contract.View, o *v1alpha1.Application, s contract.Step[*v1alpha1.Ap
 	}
 	if err != nil {
 		return field.ErrorList{field.Forbidden(field.NewPath("status"), err.Error())}
+	}
+	if rollout.BeginsStep(&o.Status, next) {
+		if why := changecontrol.HoldsRollout(v.Lookup(), o, s.At); why != "" {
+			return field.ErrorList{field.Forbidden(field.NewPath("status"), why)}
+		}
 	}
 	o.Status = *next
 	return validateRecords(o)

@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/schedule"
+	"pentad.dev/pentad/internal/changecontrol"
 	"pentad.dev/pentad/unitization/recovery"
 	"pentad.dev/pentad/unitization/shift"
 )
@@ -132,6 +133,9 @@ func (r *round) begin(d *v1alpha1.DrillRecord) (v1alpha1.DrillResult, string) {
 
 // busy says what in the replicated state keeps a drill from beginning, or returns an empty string.
 func (r *round) busy() string {
+	if freeze := changecontrol.Frozen(r.Lookup, r.RecoveryPlan, r.now); freeze != nil {
+		return freeze.String()
+	}
 	for p := range v1alpha1.List[*v1alpha1.RecoveryPlan](r.Lookup) {
 		if drilling(p) && p.Status.LastDrill.Recovery != "" {
 			return "plan " + p.Name + " is in a drill"

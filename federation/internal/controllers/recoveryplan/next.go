@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/changecontrol"
 	"pentad.dev/pentad/unitization/recovery"
 	"pentad.dev/pentad/unitization/shift"
 )
@@ -38,7 +39,7 @@ type round struct {
 func next(e recovery.Estate, p *v1alpha1.RecoveryPlan, s seen) (*v1alpha1.RecoveryPlanStatus, []v1alpha1.Object) {
 	r := &round{RecoveryPlan: &v1alpha1.RecoveryPlan{ObjectMeta: p.ObjectMeta, Spec: p.Spec, Status: *p.Status.DeepCopy()}, Estate: e, seen: s}
 	fired := r.Status.Fired
-	if r.Status.Incarnation != e.Incarnation {
+	if r.Status.Incarnation != e.Incarnation || !changecontrol.Stands(e.Lookup, p) {
 		r.Status.Approval = nil
 	}
 	said := []string{r.trigger()}

@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/internal/changecontrol"
 	"pentad.dev/pentad/unitization/recovery"
 )
 
@@ -19,7 +20,7 @@ func estate(v contract.View) recovery.Estate {
 }
 
 func approved(v contract.View, p *v1alpha1.RecoveryPlan) bool {
-	return p.Status.Approval.Covers(p.Status.PlanHash) && p.Status.Incarnation == v.Incarnation()
+	return p.Status.Approval.Covers(p.Status.PlanHash) && p.Status.Incarnation == v.Incarnation() && changecontrol.Stands(v.Lookup(), p)
 }
 
 // admit ends the standing approval and the conditions when the spec changes.

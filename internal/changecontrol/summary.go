@@ -1,0 +1,85 @@
+package changecontrol
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// Summary is the state of change control at one time.
+type Summary struct {
+	Freezes []Freeze `json:"freezes,omitempty"`
+	// BreakGlass has the entries that began in the last hour, also if they were ended early.
+	BreakGlass []v1alpha1.BrokenGlass `json:"breakGlass,omitempty"`
+	Waiting    []Pending              `json:"waiting,omitempty"`
+}
+
+// Summarize returns the active freezes, the broken glasses and the waiting approvals. lookup must be a v1alpha1.Lister.
+func Summarize(lookup v1alpha1.Lookup, now time.Time) Summary {
+	s := Summary{Freezes: activeFreezes(lookup, now), BreakGlass: recentGlasses(lookup, now)}
+	for _, kind := range v1alpha1.Kinds() {
+		if v1alpha1.Describe(kind).Decisions()[approve] != nil {
+			for object := range lookup.(v1alpha1.Lister).Objects(v1alpha1.New(kind)) {
+				s.Waiting = append(s.Waiting, Waiting(object, now)...)
+			}
+		}
+	}
+	return s
+}
+
+// Pending is a first approval that waits for a second person.
+type Pending struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+	v1alpha1.Approval
+}
+
+// Waiting returns the first approvals of an object that still count, oldest first.
+func Waiting(object v1alpha1.Object, now time.Time) (all []Pending) {
+	s := subjectOf(object)
+	for _, a := range *s.approvals {
+		if !a.Waits || a.PlanHash != s.hash || s.step != "" && a.Step != s.step || now.Sub(a.At.Time) >= secondWithin {
+			continue
+		}
+		if run, ok := object.(*v1alpha1.Recovery); ok {
+			if step := run.Status.Step(a.Step); step != nil && step.Phase == v1alpha1.StepDone {
+				continue
+			}
+		}
+		all = append(all, Pending{Kind: v1alpha1.KindOf(object), Name: object.GetName(), Approval: a})
+	}
+	return all
+}
+
+// Command returns what the second person runs. It has no --plan-hash, so that it shows the plan and asks.
+func (p Pending) Command() string {
+	noun := strings.ToLower(p.Kind)
+	switch p.Kind {
+	case v1alpha1.KindRecoveryPlan:
+		return "pentad recovery arm " + p.Name
+	case v1alpha1.KindApplication:
+		release, _, _ := strings.Cut(p.PlanHash, "/")
+		return "pentad app approve " + p.Name + " --release " + release
+	case v1alpha1.KindTrafficShift:
+		noun = "shift"
+	}
+	words := []string{"pentad", noun, p.Action, p.Name}
+	if p.Step != "" {
+		words = append(words, "--step", p.Step)
+	}
+	if p.IgnorePrecheck {
+		words = append(words, "--ignore-precheck")
+	}
+	if p.Action != approve {
+		words = append(words, "--reason", "TEXT")
+	}
+	return strings.Join(words, " ")
+}
+
+// String says what waits, and how it goes on.
+func (p Pending) String() string {
+	return fmt.Sprintf("%s %s WAITS FOR A SECOND PERSON: %s has approved, and another operator must run `%s`",
+		v1alpha1.Names{Kind: p.Kind}.Words(), p.Name, p.By, p.Command())
+}
