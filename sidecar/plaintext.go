@@ -21,6 +21,18 @@ func (s *streams) hasCertificate(node *corev3.Node) bool {
 	return ok
 }
 
+// markCertificate returns the result of hasCertificate, and adds it to the node for the relay.
+func (s *streams) markCertificate(node *corev3.Node) bool {
+	has, feature := s.hasCertificate(node), render.FeatureNoCertificate
+	if has {
+		feature = render.FeatureCertificate
+	}
+	if node != nil {
+		node.ClientFeatures = append(node.ClientFeatures, feature)
+	}
+	return has
+}
+
 // changedStream sends other answers than it is given.
 type changedStream[Q, A any] struct {
 	grpc.BidiStreamingServer[Q, A]

@@ -70,7 +70,7 @@ func handle[Q, A any](s *streams, client grpc.BidiStreamingServer[Q, A], v varia
 		return ended(err)
 	}
 	program, has := v.begin(first)
-	if !s.hasCertificate(v.node(first)) {
+	if !s.markCertificate(v.node(first)) {
 		client = changedStream[Q, A]{client, func(answer *A) { v.withoutTLS(answer, s.trustDomain) }}
 	}
 	for {

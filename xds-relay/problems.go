@@ -35,11 +35,13 @@ func newProblemsGauge() *prometheus.GaugeVec {
 	return gauge
 }
 
-// reportProblems writes the relay's problems to its log, its metrics and the servers until ctx ends. It also tells the servers where guards run.
+// reportProblems writes the relay's problems to its log, its metrics and the servers until ctx ends. It also tells the servers where guards run,
+// and how far data planes follow spec.gatewayTLS.
 func (r *Relay) reportProblems(ctx context.Context) error {
 	ticker := beat.Every(problemsInterval)
 	defer ticker.Stop()
 	var logged []load.Problem
+	var gateways gatewayWatch
 	for {
 		select {
 		case <-ctx.Done():
@@ -59,7 +61,8 @@ func (r *Relay) reportProblems(ctx context.Context) error {
 		worst := all[:min(len(all), load.MaxProblems)]
 		logChanges(r.log, logged, worst, all)
 		logged = worst
-		if err := errors.Join(r.loads.writer.SetProblems(all), r.loads.writer.SetGuarded(r.permits.guarded.list())); err != nil {
+		if err := errors.Join(r.loads.writer.SetProblems(all), r.loads.writer.SetGuarded(r.permits.guarded.list()),
+			r.loads.writer.SetGatewayReport(gateways.look(r))); err != nil {
 			r.log.Error("can't write the relay's problems into the load feed, so the servers keep older ones", "error", err)
 		}
 	}

@@ -116,7 +116,8 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 			secret, ok := render.FileSecret(name, n.Metadata)
 			return secret.Body, ok
 		},
-		GoAway: func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
+		Certified: certified,
+		GoAway:    func() { r.leaving.Go(r.grpc.GracefulStop) }, Log: r.log, Metrics: metrics,
 	})
 	if err != nil {
 		return nil, err

@@ -194,9 +194,9 @@ func (r *rendition) served() serve.View {
 			return serve.Bare(bare), ok
 		},
 		OnDemand: body(func(typeURL, name string) (render.Resource, bool) { return render.OnDemand(typeURL, name, r.view) }),
-		Follows:  render.ServerRules,
+		Follows:  r.view.ListenerBasis,
 		Derive: func(listener string, routes []byte) ([]byte, bool) {
-			resource, err := render.ServerListener(listener, routes)
+			resource, err := r.view.DerivedListener(listener, routes)
 			return resource.Body, err == nil
 		},
 		Absent: body(func(typeURL, name string) (render.Resource, bool) { return render.Absent(typeURL, name, r.view) }),

@@ -17,8 +17,8 @@ func newBootstrapNetworkGatewayCommand() *cobra.Command {
 		Long: `Write the bootstrap configuration of a network gateway to standard output. Save it as gateway.json, run envoy -c gateway.json,
 and add its address to spec.gateways of the Cluster.
 
-Every address in --from can then call all HTTP and gRPC ports that the cluster exports, without a certificate and without TLS. Connect
-the networks by a private line or a VPN. For requests from outside, use pentad bootstrap gateway.`,
+Every address in --from can then call all HTTP and gRPC ports that the cluster exports, without a certificate and without TLS, until
+spec.gatewayTLS of the Cluster requires mutual TLS. For requests from outside, use pentad bootstrap gateway.`,
 		Args: cli.ExactArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			if certificates != (bootstrap.Certificates{}) {

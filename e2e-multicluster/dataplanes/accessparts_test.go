@@ -43,7 +43,7 @@ func callerIn(text string) string {
 	return cmp.Or(name, unknown)
 }
 
-// naming answers gRPC calls with the name of the caller, from the connection or from Envoy's header.
+// naming answers gRPC calls with the name of the caller, from a network gateway's header, from the connection or from Envoy's header.
 type naming struct {
 	healthpb.UnimplementedHealthServer
 }
@@ -55,6 +55,7 @@ func (naming) Check(ctx context.Context, _ *healthpb.HealthCheckRequest) (*healt
 			id = info.SPIFFEID.String()
 		}
 	}
+	id = cmp.Or(strings.Join(metadata.ValueFromIncomingContext(ctx, "x-pentad-caller"), ","), id)
 	return &healthpb.HealthCheckResponse{}, grpc.SetHeader(ctx, metadata.Pairs(instanceHeader, callerIn(id)))
 }
 
@@ -67,7 +68,7 @@ func (e *estate) startApplication() string {
 			rpc.ServeHTTP(w, r)
 			return
 		}
-		fmt.Fprint(w, callerIn(strings.Join(r.Header.Values("X-Forwarded-Client-Cert"), ",")))
+		fmt.Fprint(w, callerIn(cmp.Or(r.Header.Get("X-Pentad-Caller"), strings.Join(r.Header.Values("X-Forwarded-Client-Cert"), ","))))
 	})}
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetUnencryptedHTTP2(true)
@@ -183,12 +184,7 @@ func (e *estate) requesting(files *identity.Files, address, line string, headers
 	transport, scheme := &http.Transport{}, "http://"
 	e.Cleanup(transport.CloseIdleConnections)
 	if files != nil {
-		scheme, transport.TLSClientConfig = "https://", &tls.Config{InsecureSkipVerify: true} // the test is about the other side's checks
-		if files.Cert != "" {
-			pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
-			e.must(err)
-			transport.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
-		}
+		scheme, transport.TLSClientConfig = "https://", e.clientTLS(*files)
 	}
 	method, path, _ := strings.Cut(line, " ")
 	return func() string {
@@ -211,6 +207,29 @@ func (e *estate) requesting(files *identity.Files, address, line string, headers
 		}
 		return string(body)
 	}
+}
+
+// clientTLS shows a certificate, if files has one.
+func (e *estate) clientTLS(files identity.Files) *tls.Config {
+	config := &tls.Config{InsecureSkipVerify: true} // the test is about the other side's checks
+	if files.Cert != "" {
+		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+		e.must(err)
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+	return config
+}
+
+// callingWithTLS is like requesting, for a gRPC call.
+func (e *estate) callingWithTLS(files identity.Files, address, service string, headers ...string) attempt {
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(credentials.NewTLS(e.clientTLS(files))), grpc.WithAuthority(service+":9002"))
+	e.must(err)
+	e.Cleanup(func() { _ = conn.Close() })
+	return dataPlane{call: func(ctx context.Context, _, _ string) (string, error) {
+		var header metadata.MD
+		_, err := healthpb.NewHealthClient(conn).Check(metadata.AppendToOutgoingContext(ctx, headers...), &healthpb.HealthCheckRequest{}, grpc.Header(&header))
+		return strings.Join(header.Get(instanceHeader), ","), err
+	}}.to(service)
 }
 
 // to returns an attempt to call a service by gRPC. The outcome of a refusal is its code.

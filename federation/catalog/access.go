@@ -25,8 +25,10 @@ func (c *Catalog) Access() iter.Seq2[string, *v1alpha1.Access] {
 // Revoked returns the revoked workloads, such as workload/checkout, sorted.
 func (c *Catalog) Revoked() []string { return slices.Sorted(maps.Keys(c.intent.revoked)) }
 
-// AccessVersion returns a number that grows whenever the result of Access or Revoked may have changed.
-func (c *Catalog) AccessVersion() uint64 { return c.intent.policyChanges + c.intent.revocations }
+// AccessVersion returns a number that grows whenever the result of Access, Revoked or GatewayTLS may have changed.
+func (c *Catalog) AccessVersion() uint64 {
+	return c.intent.policyChanges + c.intent.revocations + c.intent.clusterChanges
+}
 
 // declareIdentity notes whether a workload is revoked.
 func (c *Catalog) declareIdentity(name string, value []byte) error {

@@ -20,7 +20,8 @@ type Bounds struct {
 	// network is the name of the cluster's network, which may be empty.
 	network string
 	// gateways are where callers in other networks reach the cluster.
-	gateways []netip.AddrPort
+	gateways   []netip.AddrPort
+	gatewayTLS GatewayTLS
 	// since is when the cluster was declared, in milliseconds since 1970.
 	since int64
 }
@@ -35,6 +36,9 @@ var special = []netip.Prefix{
 func NewBounds(cluster *v1alpha1.Cluster) (*Bounds, error) {
 	spec := &cluster.Spec
 	b := &Bounds{cluster: cluster.Name, allow: spec.Allow, network: spec.Network, since: cluster.CreationTimestamp.UnixMilli()}
+	if spec.GatewayTLS != nil {
+		b.gatewayTLS = GatewayTLS(*spec.GatewayTLS)
+	}
 	for i, g := range spec.Gateways {
 		address, err := netip.ParseAddr(g.Address)
 		if err != nil {
@@ -119,7 +123,7 @@ func (b *Bounds) admits(address netip.Addr) bool {
 
 // equal says whether two Bounds give the same answers.
 func (b *Bounds) equal(o *Bounds) bool {
-	if b.cluster != o.cluster || b.network != o.network || !slices.Equal(b.gateways, o.gateways) || b.since != o.since {
+	if b.cluster != o.cluster || b.network != o.network || !slices.Equal(b.gateways, o.gateways) || b.gatewayTLS != o.gatewayTLS || b.since != o.since {
 		return false
 	}
 	if b.allow == nil || o.allow == nil {

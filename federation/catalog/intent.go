@@ -45,6 +45,8 @@ type intent struct {
 	// revoked holds the revoked workloads, and revocations counts its changes.
 	revoked     map[string]decoded[*modelpb.Identity]
 	revocations uint64
+	// clusterChanges counts the changes of clusters.
+	clusterChanges uint64
 
 	// shifts holds the running TrafficShifts.
 	shifts map[string]decoded[steered]
@@ -208,6 +210,7 @@ func (c *Catalog) declareCluster(name string, value []byte, touched changes) err
 		cl.touch(touched)
 	}
 	c.touchNetwork(network, touched)
+	c.intent.clusterChanges++
 	c.rangesChanged = true
 	return nil
 }

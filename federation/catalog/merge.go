@@ -157,7 +157,8 @@ func (c *Catalog) mergeClusters(exports []export, ports []*modelpb.Port, cutover
 		if last := len(out) - 1; last < 0 || out[last].Cluster != ex.source.cluster.name {
 			out = append(out, ClusterEndpoints{
 				Cluster: ex.source.cluster.name, Center: ex.center, Region: ex.region, Network: ex.bounds.network, Gateways: ex.bounds.gateways,
-				Silent: ex.source.cluster.silent, Drained: c.intent.drained(ex.center), Slices: make([]*Slice, 0, len(ex.slices)),
+				GatewayTLS: ex.bounds.gatewayTLS,
+				Silent:     ex.source.cluster.silent, Drained: c.intent.drained(ex.center), Slices: make([]*Slice, 0, len(ex.slices)),
 			})
 		}
 		cl := &out[len(out)-1]

@@ -1,6 +1,47 @@
 package catalog
 
-import "slices"
+import (
+	"slices"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// GatewayTLS is spec.gatewayTLS of a Cluster. The zero value means that its gateways have no TLS.
+type GatewayTLS v1alpha1.ClusterGatewayTLS
+
+// Offered reports whether the gateways accept mutual TLS.
+func (t GatewayTLS) Offered() bool { return t.Mode != "" }
+
+// Used reports whether callers connect to the gateways with mutual TLS.
+func (t GatewayTLS) Used() bool { return t.Offered() && t.Mode != v1alpha1.GatewayTLSAccept }
+
+// Required reports whether the gateways refuse calls without a certificate.
+func (t GatewayTLS) Required() bool { return t.Used() && t.Mode != v1alpha1.GatewayTLSPrefer }
+
+// GatewayTLS returns the settings of each cluster that has some, by its name.
+func (c *Catalog) GatewayTLS() map[string]GatewayTLS {
+	all := map[string]GatewayTLS{}
+	for name, declared := range c.intent.clusters {
+		if d := declared.message; d != nil && d.bounds.gatewayTLS.Offered() {
+			all[name] = d.bounds.gatewayTLS
+		}
+	}
+	return all
+}
+
+// OnlyCluster returns the cluster of a center, or an empty string unless the center has exactly one.
+func (c *Catalog) OnlyCluster(center string) (only string) {
+	for name := range c.intent.clusters {
+		if in, _ := c.Center(name); in != center {
+			continue
+		}
+		if only != "" {
+			return ""
+		}
+		only = name
+	}
+	return only
+}
 
 // network is that of the holder's own cluster. Nil: the holder has none, or it is not declared, so every cluster counts as reachable.
 func (c *Catalog) network() *string {

@@ -65,7 +65,8 @@ type ClusterEndpoints struct {
 	// its ports count.
 	OtherNetwork bool
 	// Gateways are where callers in other networks reach the cluster.
-	Gateways []netip.AddrPort
+	Gateways   []netip.AddrPort
+	GatewayTLS GatewayTLS
 	// Remote takes the place of Slices if callers reach the cluster only through Gateways. They can't connect to these addresses.
 	Remote []*Slice
 	// Silent is true if the link to the cluster is lost. Its endpoints may be outdated, and are used only after all
@@ -134,7 +135,7 @@ func (c *ClusterEndpoints) equal(o *ClusterEndpoints) bool {
 	return c.Cluster == o.Cluster && c.Center == o.Center && c.Region == o.Region &&
 		c.Network == o.Network && c.OtherNetwork == o.OtherNetwork && c.Silent == o.Silent && c.Drained == o.Drained && c.Expired == o.Expired &&
 		slices.EqualFunc(c.Slices, o.Slices, (*Slice).equal) && maps.Equal(c.Canaries, o.Canaries) &&
-		slices.Equal(c.Gateways, o.Gateways) && slices.EqualFunc(c.Remote, o.Remote, (*Slice).equal)
+		slices.Equal(c.Gateways, o.Gateways) && c.GatewayTLS == o.GatewayTLS && slices.EqualFunc(c.Remote, o.Remote, (*Slice).equal)
 }
 
 func (c Conflict) equal(o Conflict) bool {

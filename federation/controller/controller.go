@@ -66,6 +66,8 @@ type Config struct {
 	Unreachable func() map[string]Unreachable
 	// Serving returns what relays can't give their data planes. If it is nil, that is not reported.
 	Serving func() survey.Serving
+	// Gateways returns what relays report about TLS between networks. It may be nil.
+	Gateways func() survey.Gateways
 	// Stores returns what this server knows about the members of all Stores. If it is nil, prechecks and measurements are not reported.
 	Stores func(v1alpha1.Lookup) []stores.Evidence
 	// Outages returns whose calls fail. If it is nil, the condition Writable is not reported.

@@ -56,6 +56,9 @@ func (l *leadership) watchClusters(ctx context.Context) {
 			if view.Level() >= v1alpha1.ServedLevel && l.cfg.Serving != nil {
 				observed = append(observed, servedObservations(view.Lookup(), l.cfg.Serving())...)
 			}
+			if l.cfg.Gateways != nil {
+				observed = append(observed, gatewayObservations(view.Lookup(), l.cfg.Gateways)...)
+			}
 			present := l.cfg.Machine.View().Lookup() // the servers took a while to answer
 			observed = append(outage.Observations(present, l.cfg.Outages(present)), observed...)
 			if due := reporter.Report(now, observed); len(due) > 0 {

@@ -18,7 +18,7 @@ func (s *Core) openController() (err error) {
 		Machine: s.machine, Propose: s.proposeHere, Progress: s.allProgress, Hearings: s.allHearings, Feeds: s.feeds, Log: s.log,
 		Unserved: s.unserved, Unready: s.unready, RedStores: s.redStores,
 		Conflicts: s.ports.byCluster, Unreachable: s.unreachablePolicies, Refused: s.refusedMessages, DataPlanes: s.config.DataPlanes,
-		Stores: s.evidence, Serving: s.serving, Overlaps: s.ports.overlaps,
+		Stores: s.evidence, Serving: s.serving, Gateways: s.networkGateways, Overlaps: s.ports.overlaps,
 		Outages: s.outages,
 	})
 	return err

@@ -143,6 +143,8 @@ func (s *Core) unreachablePolicies() map[string]controller.Unreachable {
 	return all
 }
 
+func (s *Core) networkGateways() survey.Gateways { return survey.NewGateways(s.loads.GatewayReports()) }
+
 // serving returns what relays can't give their data planes.
 func (s *Core) serving() survey.Serving {
 	return survey.NewServing(s.loads.Problems(), s.machine.View().Lookup())

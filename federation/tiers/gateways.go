@@ -15,9 +15,10 @@ func GatewaysCarry(p *modelpb.Port) bool {
 	return p.GetTransport() == modelpb.Transport_TRANSPORT_TCP && model.HTTPVersion(p) != 0
 }
 
-// Crosses reports whether callers reach a port of a service in a cluster through the cluster's gateways.
+// Crosses reports whether callers reach a port of a service in a cluster through the cluster's gateways. Access rules need gateways
+// that know their callers.
 func (f From) Crosses(s *catalog.Service, c *catalog.ClusterEndpoints, port string) bool {
-	return f.Gateways && c.OtherNetwork && len(c.Gateways) > 0 && !s.Policy.MutualTLS() && // a gateway must read each request
+	return f.Gateways && c.OtherNetwork && len(c.Gateways) > 0 && (!s.Policy.MutualTLS() || c.GatewayTLS.Used()) &&
 		slices.ContainsFunc(s.Ports, func(p *modelpb.Port) bool { return p.GetName() == port && GatewaysCarry(p) })
 }
 
@@ -35,6 +36,6 @@ func (f From) behindGateways(s *catalog.Service, c *catalog.ClusterEndpoints, po
 	inside := *c
 	inside.Slices = c.Remote
 	m := newCluster(&inside, port, wanted, f.families(s), map[netip.AddrPort]bool{}, nil, f.Broken)
-	m.Gateways = gateways
+	m.Gateways, m.GatewayTLS = gateways, c.GatewayTLS
 	return m
 }

@@ -72,7 +72,8 @@ type Cluster struct {
 	Canaries []Canary
 	// Gateways are set for a cluster in another network. Callers connect to them instead of the endpoints, which still decide about the
 	// cluster's health and weight.
-	Gateways []netip.AddrPort
+	Gateways   []netip.AddrPort
+	GatewayTLS catalog.GatewayTLS
 	// LostPart is true if these are the lost endpoints of a cluster that also has live ones. The cluster is then in two tiers.
 	LostPart bool
 	// all counts the endpoints that aren't draining, ready those of them that are ready, and unhealthy the rest. Each

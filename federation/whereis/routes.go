@@ -145,12 +145,15 @@ func fromOtherNetworks(s *catalog.Service, c catalog.ClusterEndpoints) string {
 	switch {
 	case len(c.Gateways) == 0:
 		return "callers in other networks don't reach it: it has no gateways"
-	case s.Policy.MutualTLS():
-		return "callers in other networks don't reach it: gateways can't pass on the certificates that spec.access of its policy needs"
+	case s.Policy.MutualTLS() && !c.GatewayTLS.Used():
+		return "callers in other networks don't reach it: spec.access of its policy needs spec.gatewayTLS.mode Prefer or Require in the Cluster"
 	case len(closed) == len(s.Ports):
 		return "callers in other networks don't reach it: gateways carry only ports that are declared as HTTP or gRPC"
 	}
 	text := fmt.Sprintf("from other networks, only Envoy and gRPC clients reach it, through the gateways %v", c.Gateways)
+	if c.GatewayTLS.Required() {
+		text += " and with a certificate"
+	}
 	if len(closed) > 0 {
 		text += ", but not at ports that aren't declared as HTTP or gRPC: " + strings.Join(closed, ", ")
 	}

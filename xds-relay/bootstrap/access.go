@@ -84,6 +84,7 @@ func (c EnvoyConfig) checked(manager tree) tree {
 		log := extension("envoy.access_loggers.stderr", "access_loggers.stream.v3.StderrAccessLog", tree{"log_format": tree{"json_format": tree{
 			"access": kind.text, "service": c.Access, "time": "%START_TIME%", "caller": "%DOWNSTREAM_PEER_URI_SAN%",
 			"address": "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS%", "method": "%REQ(:METHOD):32%", "path": "%PATH(NQ:PATH):256%",
+			"onBehalfOf": "%REQ(X-PENTAD-CALLER):800%",
 		}}})
 		log["filter"] = denied(kind.verdict)
 		logs = append(logs, log)

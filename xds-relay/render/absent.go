@@ -1,6 +1,8 @@
 package render
 
 import (
+	"strings"
+
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -15,7 +17,7 @@ const nowhere = "absent"
 // answer a gRPC client would wait for 15 s, and a deletion would not stop traffic.
 //
 //   - Listener, RouteConfiguration: refuse every call with 503, in gRPC UNAVAILABLE, which shows that the call was not applied.
-//   - Cluster: finds its endpoints under its own name.
+//   - Cluster: finds its endpoints under its own name. An aggregate stays one, of its usual cluster.
 //   - ClusterLoadAssignment: has no endpoints.
 //
 // It returns false if this package does not render the type, if the name is empty, or if it is the name of a Listener of a server or
@@ -43,7 +45,11 @@ func Absent(typeURL, name string, v View) (Resource, bool) {
 			r, err = encode(TypeRoute, name, routes)
 		}
 	case TypeCluster:
-		r, err = v.cluster(name, &catalog.Service{}, nil, "", poolState{})
+		if plain, ok := strings.CutSuffix(name, aggregateMark); ok && v.Class == ClassGRPC {
+			r, err = aggregate(name, nil, plain)
+		} else {
+			r, err = v.cluster(name, &catalog.Service{}, nil, "", poolState{})
+		}
 	case TypeEndpoint:
 		r, err = encode(TypeEndpoint, name, &endpointv3.ClusterLoadAssignment{ClusterName: name})
 	default:

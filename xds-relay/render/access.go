@@ -25,7 +25,7 @@ const (
 	TypeFilter = "type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig"
 	// accessPrefix and the name of a service are the name of its access rules. The names of its other routes contain no slash.
 	accessPrefix = "access/"
-	// filterAccess is the filter with the rules in a gRPC server.
+	// filterAccess is the filter with the rules in a gRPC server or a network gateway.
 	filterAccess = "pentad.access"
 	// hostWithTLS is the name of the virtual host in a gRPC server's rules while callers use TLS.
 	hostWithTLS = "mutual-tls"
@@ -39,6 +39,8 @@ func (v View) accessRules(service string, access *v1alpha1.Access, revoked []str
 	}
 	// Package bootstrap knows these prefixes, by which Envoy names its counters and its verdict on a request.
 	config := &rbacfilterv3.RBAC{RulesStatPrefix: "access.", ShadowRulesStatPrefix: "access."}
+	// Every mode refuses a forged headerCaller.
+	config.Rules = v.allowed([]v1alpha1.AccessRule{{Callers: []string{v1alpha1.Anyone}}}, nil)
 	switch {
 	case access.Mode == v1alpha1.AccessOpen, access.Mode == v1alpha1.AccessReport && v.Class == ClassGRPC:
 	case access.Mode == v1alpha1.AccessReport:
@@ -51,7 +53,6 @@ func (v View) accessRules(service string, access *v1alpha1.Access, revoked []str
 		r, err := accessFilter(name, config)
 		return []Resource{r}, err
 	}
-	// Without rules, the filter takes every call. Without the field rbac it should too, but gRPC for Go rejects that.
 	packed, packErr := pack(&rbacfilterv3.RBACPerRoute{Rbac: &rbacfilterv3.RBAC{Rules: config.Rules}})
 	routes := serverRoutes(name)
 	host := routes.GetVirtualHosts()[0]
@@ -93,30 +94,56 @@ func (v View) allowed(rules []v1alpha1.AccessRule, revoked []string) *rbacv3.RBA
 	return all
 }
 
-// callers matches the certificates of these callers. Of the revoked workloads, it names only those that it would match otherwise.
+// callers matches the calls of these callers: direct ones by their certificate, and those that the cluster's gateway forwards by
+// headerCaller. No other call with this header matches, so applications can rely on it.
 func (v View) callers(names, revoked []string) []*rbacv3.Principal {
-	if slices.Contains(names, v1alpha1.Anyone) {
-		return []*rbacv3.Principal{{Identifier: &rbacv3.Principal_Any{Any: true}}}
+	direct := negated(withHeader(presence(headerCaller, true)))
+	all := []*rbacv3.Principal{allOf(direct, oneOf(names, revoked, v.certified))}
+	if v.gateway != "" {
+		all = append(all, allOf(v.certified(v.gateway), oneOf(names, revoked, v.forwarded)))
 	}
-	certified := func(name string) *rbacv3.Principal {
-		return &rbacv3.Principal{Identifier: &rbacv3.Principal_Authenticated_{
-			Authenticated: &rbacv3.Principal_Authenticated{PrincipalName: v.identity(name)},
-		}}
+	return all
+}
+
+// oneOf matches these entries of callers. Of the revoked workloads, it names only those that it would match otherwise.
+func oneOf(names, revoked []string, is func(entry string) *rbacv3.Principal) *rbacv3.Principal {
+	if slices.Contains(names, v1alpha1.Anyone) {
+		return &rbacv3.Principal{Identifier: &rbacv3.Principal_Any{Any: true}}
 	}
 	var all []*rbacv3.Principal
 	for _, name := range names {
-		ids := []*rbacv3.Principal{certified(name)}
+		ids := []*rbacv3.Principal{is(name)}
 		for _, other := range revoked {
 			if includes(name, other) {
-				ids = append(ids, &rbacv3.Principal{Identifier: &rbacv3.Principal_NotId{NotId: certified(other)}})
+				ids = append(ids, negated(is(other)))
 			}
 		}
-		if len(ids) > 1 {
-			ids = []*rbacv3.Principal{{Identifier: &rbacv3.Principal_AndIds{AndIds: &rbacv3.Principal_Set{Ids: ids}}}}
-		}
-		all = append(all, ids[0])
+		all = append(all, allOf(ids...))
 	}
-	return all
+	return &rbacv3.Principal{Identifier: &rbacv3.Principal_OrIds{OrIds: &rbacv3.Principal_Set{Ids: all}}}
+}
+
+func (v View) certified(entry string) *rbacv3.Principal {
+	return &rbacv3.Principal{Identifier: &rbacv3.Principal_Authenticated_{Authenticated: &rbacv3.Principal_Authenticated{PrincipalName: v.identity(entry)}}}
+}
+
+func (v View) forwarded(entry string) *rbacv3.Principal {
+	return withHeader(&routev3.HeaderMatcher{Name: headerCaller, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: v.identity(entry)}})
+}
+
+func withHeader(h *routev3.HeaderMatcher) *rbacv3.Principal {
+	return &rbacv3.Principal{Identifier: &rbacv3.Principal_Header{Header: h}}
+}
+
+func negated(id *rbacv3.Principal) *rbacv3.Principal {
+	return &rbacv3.Principal{Identifier: &rbacv3.Principal_NotId{NotId: id}}
+}
+
+func allOf(ids ...*rbacv3.Principal) *rbacv3.Principal {
+	if len(ids) == 1 {
+		return ids[0]
+	}
+	return &rbacv3.Principal{Identifier: &rbacv3.Principal_AndIds{AndIds: &rbacv3.Principal_Set{Ids: ids}}}
 }
 
 // includes reports whether an entry of callers stands for a workload.
@@ -169,7 +196,7 @@ func (v View) requests(rule v1alpha1.AccessRule) *rbacv3.Permission {
 	if len(paths) > 0 {
 		all = append(all, either(paths))
 	}
-	if v.Class == ClassEnvoy && len(rule.Paths)+len(rule.Methods) > 0 {
+	if v.Class.isEnvoy() && len(rule.Paths)+len(rule.Methods) > 0 {
 		// The application might take these requests for others, with another path or method.
 		var odd []*rbacv3.Permission
 		for _, name := range route.OverrideHeaders() {

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -14,6 +15,9 @@ type accessState struct {
 	version  uint64
 	revoked  []string
 	services map[string]renderedAccess
+	// tls belongs to the cluster of the data planes. admission is only for its network gateways.
+	tls       catalog.GatewayTLS
+	admission []Resource
 }
 
 type renderedAccess struct {
@@ -29,12 +33,18 @@ func (r *Renderer) renderAccess(c *catalog.Catalog) ([]feed.Change, accessState)
 		return nil, before
 	}
 	now := accessState{version: c.AccessVersion() + 1, revoked: c.Revoked(), services: make(map[string]renderedAccess, len(before.services))}
-	sameRevoked := slices.Equal(before.revoked, now.revoked)
+	// Instances trust only the gateways of their own cluster. A relay of another center knows this cluster only if there is no second one.
+	view := r.view
+	now.tls = c.GatewayTLS()[cmp.Or(view.Cluster, c.OnlyCluster(view.Center))]
+	if !slices.Contains(now.revoked, now.tls.Identity) {
+		view.gateway = now.tls.Identity
+	}
+	sameTrust := slices.Equal(before.revoked, now.revoked) && before.tls == now.tls
 	var changed []string
 	for service, access := range c.Access() {
 		one := before.services[service]
-		if one.from != access || !sameRevoked {
-			resources, err := r.view.accessRules(service, access, now.revoked)
+		if one.from != access || !sameTrust {
+			resources, err := view.accessRules(service, access, now.revoked)
 			if !r.check(accessPrefix+service, resources, err) {
 				resources = nil
 			}
@@ -50,6 +60,13 @@ func (r *Renderer) renderAccess(c *catalog.Catalog) ([]feed.Change, accessState)
 	}
 	slices.Sort(changed)
 	var u update
+	if view.Class == ClassNetworkGateway {
+		now.admission = before.admission
+		if resources, err := view.admission(now.tls, now.revoked); r.check(admissionName(view.Cluster), resources, err) {
+			now.admission = resources
+		}
+		u.compare(before.admission, now.admission)
+	}
 	for _, service := range changed {
 		u.compare(before.services[service].resources, now.services[service].resources)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,15 @@ import (
 // TypeSecret is the type of an Envoy's certificate, and of the authorities that it trusts (SDS).
 const TypeSecret = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret"
 
+// A sidecar adds one of these client features to the node of a data plane, so that relays can name those without a certificate.
+const (
+	FeatureCertificate   = "pentad.dev.certificate"
+	FeatureNoCertificate = "pentad.dev.no_certificate"
+)
+
+// everyWorkload is the entry of callers or servers that matches all workloads.
+const everyWorkload = "workload/**"
+
 // Package bootstrap defines these names.
 const (
 	// certificateProvider has the certificate and the authorities of a gRPC client or server (gRFC A29).
@@ -32,18 +42,18 @@ const (
 )
 
 // secure makes the callers of a service with access rules show their certificate, and check the certificate of its instances. MOSN can't
-// get its certificate by xDS, and a network gateway must not lend its own to callers. So their calls have none, and instances refuse them.
+// get its certificate by xDS, so its calls have none, and instances refuse them.
 func (v View) secure(c *clusterv3.Cluster, s *catalog.Service) (err error) {
-	if !s.Policy.MutualTLS() || v.Class == ClassMOSN || v.Class == ClassNetworkGateway {
+	if !s.Policy.MutualTLS() || v.Class == ClassMOSN {
 		return nil
 	}
 	servers := s.Policy.Access.Servers
 	if len(servers) == 0 {
-		servers = []string{"workload/**"}
+		servers = []string{everyWorkload}
 	}
 	common := v.envoyTLS(servers)
 	if v.Class == ClassGRPC {
-		common = v.grpcTLS(servers)
+		common = v.grpcTLS(slices.Concat(servers, gatewayIdentities(s, catalog.GatewayTLS.Used)))
 	}
 	c.TransportSocket, err = tlsSocket(&tlsv3.UpstreamTlsContext{CommonTlsContext: common})
 	return err
@@ -56,7 +66,11 @@ func (v View) markOf(s *catalog.Service) string {
 	if v.Class != ClassGRPC || !s.Policy.MutualTLS() {
 		return ""
 	}
-	return fmt.Sprintf("/tls-%08x", uint32(xxhash.Sum64String(strings.Join(s.Policy.Access.Servers, " "))))
+	return markFor(slices.Concat(s.Policy.Access.Servers, gatewayIdentities(s, catalog.GatewayTLS.Used)))
+}
+
+func markFor(servers []string) string {
+	return fmt.Sprintf("/tls-%08x", uint32(xxhash.Sum64String(strings.Join(servers, " "))))
 }
 
 func tlsSocket(context proto.Message) (*corev3.TransportSocket, error) {
@@ -141,7 +155,7 @@ func FileSecret(name string, metadata map[string]any) (Resource, bool) {
 	return r, err == nil
 }
 
-// WithoutTLS returns the cluster of a service with access rules for a data plane that has no certificate, and would reject it. It returns
+// WithoutTLS returns a cluster without its TLS, for a data plane that has no certificate, and would reject it. It returns
 // every other resource unchanged, also the clusters of other xDS servers, which don't name workloads of this trust domain.
 func WithoutTLS(resource *anypb.Any, trustDomain string) *anypb.Any {
 	workloads := "spiffe://" + trustDomain + "/workload/"
@@ -150,7 +164,7 @@ func WithoutTLS(resource *anypb.Any, trustDomain string) *anypb.Any {
 	if resource.GetTypeUrl() != TypeCluster || !names(workloads) && !names(regexp.QuoteMeta(workloads)) || resource.UnmarshalTo(c) != nil {
 		return resource
 	}
-	c.TransportSocket = nil
+	c.TransportSocket, c.TransportSocketMatches = nil, nil
 	if plain, err := pack(c); err == nil {
 		return plain
 	}
@@ -165,7 +179,7 @@ func accessGaps(policy *v1alpha1.ServicePolicySpec) []string {
 	gaps := []string{
 		ClassEnvoy.String() + " for Dubbo and TCP: calls fail, because access needs TLS and no instance checks these ports",
 		ClassMOSN.String() + ": has no certificate for access, so it matches only rules for " + v1alpha1.Anyone,
-		ClassNetworkGateway.String() + ": can't pass on certificates, so with access, callers use only the instances in their own network",
+		ClassNetworkGateway.String() + ": carries calls with access only to clusters whose spec.gatewayTLS.mode is Prefer or Require",
 	}
 	if policy.Access.Mode == v1alpha1.AccessReport {
 		gaps = append(gaps, ClassGRPC.String()+" servers: with access.mode Report, they log no calls, and refuse those without a certificate")

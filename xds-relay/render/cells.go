@@ -55,7 +55,8 @@ func renderCell(s *catalog.Service, cell *catalog.Cell, v View, b *builder) cell
 // that have not changed.
 func cellAssignments(before rendering, s *catalog.Service, v View) ([]cellRendering, []Resource, error) {
 	var was []cellRendering
-	if before.service != nil && portsAlike(before.service, s) && policiesAlike(before.service, s) && slices.Equal(before.service.Cutovers, s.Cutovers) {
+	if before.service != nil && portsAlike(before.service, s) && policiesAlike(before.service, s) && slices.Equal(before.service.Cutovers, s.Cutovers) &&
+		gatewaysAlike(before.service, s) {
 		was = before.cells
 	}
 	if slices.EqualFunc(was, s.Units.Cells, func(c cellRendering, cell *catalog.Cell) bool { return c.cell == cell }) &&

@@ -43,7 +43,7 @@ func (v View) droppable(s *catalog.Service) (all []int32) {
 // shedClusters renders the clusters that drop calls. Of the policy, they need only TLS.
 func (v View) shedClusters(s *catalog.Service, p *modelpb.Port, b *builder) {
 	for _, importance := range v.droppable(s) {
-		plain := &catalog.Service{Name: s.Name}
+		plain := &catalog.Service{Name: s.Name, Clusters: s.Clusters}
 		if s.Policy.MutualTLS() {
 			plain.Policy = &v1alpha1.ServicePolicySpec{Access: s.Policy.Access}
 		}
@@ -81,13 +81,15 @@ func (v View) reportNoEndpoint(a *endpointv3.ClusterLoadAssignment) {
 
 // noEndpointReply gives the calls that reportNoEndpoint drops the text that Envoy has for a cluster without endpoints.
 func noEndpointReply() *hcmv3.ResponseMapper {
-	condition, _ := pack(&celv3.ExpressionFilter{Expression: wasDropped + " && !" + toShedCluster}) // a constant can always be encoded
-	return &hcmv3.ResponseMapper{
-		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ExtensionFilter{ExtensionFilter: &accesslogv3.ExtensionFilter{
-			Name: "envoy.access_loggers.extension_filters.cel", ConfigType: &accesslogv3.ExtensionFilter_TypedConfig{TypedConfig: condition},
-		}}},
-		Body: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: "no healthy upstream"}},
-	}
+	return &hcmv3.ResponseMapper{Filter: whenTrue(wasDropped + " && !" + toShedCluster), Body: inline("no healthy upstream")}
+}
+
+// whenTrue selects requests by an expression in CEL.
+func whenTrue(expression string) *accesslogv3.AccessLogFilter {
+	condition, _ := pack(&celv3.ExpressionFilter{Expression: expression}) // constants can always be encoded
+	return &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_ExtensionFilter{ExtensionFilter: &accesslogv3.ExtensionFilter{
+		Name: "envoy.access_loggers.extension_filters.cel", ConfigType: &accesslogv3.ExtensionFilter_TypedConfig{TypedConfig: condition},
+	}}}
 }
 
 // shedEndpoints returns one endpoint of each priority for gRPC clients, because grpc-go drops calls only while it has a connection. It

@@ -20,11 +20,19 @@ const wholeLoad = 1_000_000
 
 // assignment renders the endpoints that serve a port. If there are none, it renders an empty assignment.
 func assignment(name string, all []*tiers.Tier, to destination, v View) (Resource, error) {
+	whole := v.newAssignment(name, all, to)
+	if v.Class == ClassGRPC && v.tlsMark == "" && len(gatewayTLSIn(all)) > 0 {
+		whole.Endpoints = divide(whole.GetEndpoints(), all).plain
+	}
+	return v.encodeEndpoints(whole)
+}
+
+func (v View) newAssignment(name string, all []*tiers.Tier, to destination) *endpointv3.ClusterLoadAssignment {
 	arranged, state := v.from().Arrange(all)
 	assignment := &endpointv3.ClusterLoadAssignment{ClusterName: name}
 	if v.Class == ClassMOSN {
 		assignment.Endpoints = nearestTier(arranged, state)
-		return v.encodeEndpoints(assignment)
+		return assignment
 	}
 	priority := 0
 	for _, shares := range arranged {
@@ -51,7 +59,7 @@ func assignment(name string, all []*tiers.Tier, to destination, v View) (Resourc
 			l.LoadBalancingWeight = nil
 		}
 	}
-	return v.encodeEndpoints(assignment)
+	return assignment
 }
 
 // localities returns the endpoints of a tier's share that have the given state. There is one locality for each cluster, side of a

@@ -13,8 +13,6 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/xds-relay/internal/headers"
 )
 
@@ -71,7 +69,7 @@ const (
 const idleAtMost = 4 * time.Second
 
 // proxied adds to a cluster what a proxy needs and gRPC clients don't.
-func proxied(c *clusterv3.Cluster, p *modelpb.Port) error {
+func proxied(c *clusterv3.Cluster, options *httpv3.HttpProtocolOptions) error {
 	for _, t := range c.GetCircuitBreakers().GetThresholds() {
 		t.MaxRetries = wrapperspb.UInt32(1<<31 - 1) // the default is 3
 	}
@@ -94,7 +92,7 @@ func proxied(c *clusterv3.Cluster, p *modelpb.Port) error {
 	c.UpstreamConnectionOptions = &clusterv3.UpstreamConnectionOptions{TcpKeepalive: &corev3.TcpKeepalive{
 		KeepaliveTime: wrapperspb.UInt32(10), KeepaliveInterval: wrapperspb.UInt32(5), KeepaliveProbes: wrapperspb.UInt32(3),
 	}}
-	packed, err := pack(upstreamHTTP(model.HTTPVersion(p)))
+	packed, err := pack(options)
 	c.TypedExtensionProtocolOptions = map[string]*anypb.Any{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": packed}
 	return err
 }

@@ -144,21 +144,29 @@ func gatewayListener(name string) (Resource, error) {
 
 // openListener renders a Listener for other machines. It adds the HttpConnectionManager to the chain.
 func openListener(name string, at netip.AddrPort, manager *hcmv3.HttpConnectionManager, chain *listenerv3.FilterChain) (Resource, error) {
-	packed, err := pack(manager)
+	listener, err := newOpenListener(name, at, manager, chain)
 	if err != nil {
 		return Resource{}, err
+	}
+	return encode(TypeListener, name, listener)
+}
+
+func newOpenListener(name string, at netip.AddrPort, manager *hcmv3.HttpConnectionManager, chain *listenerv3.FilterChain) (*listenerv3.Listener, error) {
+	packed, err := pack(manager)
+	if err != nil {
+		return nil, err
 	}
 	chain.Filters = []*listenerv3.Filter{
 		{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: packed}},
 	}
-	return encode(TypeListener, name, &listenerv3.Listener{
+	return &listenerv3.Listener{
 		Name: name,
 		Address: &corev3.Address{Address: &corev3.Address_SocketAddress{SocketAddress: &corev3.SocketAddress{
 			Address: at.Addr().String(), PortSpecifier: &corev3.SocketAddress_PortValue{PortValue: uint32(at.Port())},
 			Ipv4Compat: at.Addr() == netip.IPv6Unspecified(),
 		}}},
 		FilterChains: []*listenerv3.FilterChain{chain},
-	})
+	}, nil
 }
 
 // withoutOurHeaders removes the headers of Pentad that a caller has set, before Envoy chooses any route. Each request begins at the front.

@@ -65,12 +65,20 @@ func NetworkListeners(metadata map[string]any, cluster string) ([]string, error)
 	return names, err
 }
 
-// networkListener renders the Listener of a network gateway from its name. Envoy closes connections that match no filter chain.
+// networkListener renders the Listener of a network gateway without TLS from its name.
 func networkListener(name string) (Resource, error) {
 	c, err := parseCrossing(name)
 	if err != nil {
 		return Resource{}, err
 	}
+	manager, err := c.manager()
+	if err != nil {
+		return Resource{}, err
+	}
+	return openListener(name, c.at, manager, c.chain())
+}
+
+func (c crossing) manager() (*hcmv3.HttpConnectionManager, error) {
 	ready, readyErr := filter(filterReady, readiness(false))
 	filters, filtersErr := proxyFilters(&routerv3.Router{SuppressEnvoyHeaders: true})
 	// gRPC clients can't add headers, but their authority is the service.
@@ -99,13 +107,15 @@ func networkListener(name string) (Resource, error) {
 		ServerHeaderTransformation: hcmv3.HttpConnectionManager_PASS_THROUGH,
 		LocalReplyConfig:           unknown,
 	})
-	if err := errors.Join(readyErr, filtersErr, authorityErr, managerErr); err != nil {
-		return Resource{}, err
-	}
+	return manager, errors.Join(readyErr, filtersErr, authorityErr, managerErr)
+}
+
+// chain returns a filter chain for the addresses that may connect. Envoy closes connections that match no chain.
+func (c crossing) chain() *listenerv3.FilterChain {
 	callers := &listenerv3.FilterChainMatch{}
 	for _, from := range c.from {
 		callers.SourcePrefixRanges = append(callers.SourcePrefixRanges,
 			&corev3.CidrRange{AddressPrefix: from.Addr().String(), PrefixLen: wrapperspb.UInt32(uint32(from.Bits()))})
 	}
-	return openListener(name, c.at, manager, &listenerv3.FilterChain{FilterChainMatch: callers})
+	return &listenerv3.FilterChain{FilterChainMatch: callers}
 }

@@ -155,7 +155,7 @@ func (f *refiner) mirror(action *routev3.RouteAction, to destination, m *v1alpha
 		RuntimeFraction:         &corev3.RuntimeFractionalPercent{DefaultValue: percent(m.Percent)},
 		RequestHeadersMutations: []*mutationv3.HeaderMutation{{Action: &mutationv3.HeaderMutation_Remove{Remove: headerService}}},
 	}
-	switch lane := (pool{tiers.Choice{Lane: m.Lane}, true}); {
+	switch lane := (pool{Choice: tiers.Choice{Lane: m.Lane}, mirror: true}); {
 	case m.Service != "" && f.view.Class == ClassEnvoy:
 		copies.Cluster = portName(m.Service, to.port)
 	case m.Lane != "" && f.reach(lane, to) != tiers.ReachNone:

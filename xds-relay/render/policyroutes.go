@@ -195,13 +195,16 @@ const noMethod = "/pentad.None/None"
 
 // nameInAdvance adds a route that takes no calls, but names every cluster of the policy and of shifts. grpc-go uses new routes before its
 // balancer knows their clusters, and fails the calls in between. With this route, changes of weights, drops and instances name nothing new
-// (rule 23).
-func (f *refiner) nameInAdvance(host *routev3.VirtualHost) error {
+// (rule 23). It also names the clusters in more.
+func (f *refiner) nameInAdvance(host *routev3.VirtualHost, more []string) error {
 	names := f.possibleClusters()
 	for _, b := range f.steeredBackends() {
 		if portName(b.service.Name, b.port) != portName(f.service.Name, f.port) {
 			names = append(names, b.possibleClusters()...)
 		}
+	}
+	if len(more) > 0 {
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, more...))))
 	}
 	if len(names) == 0 || len(host.GetRoutes()) == 1 && refuses(host.GetRoutes()[0]) {
 		return nil

@@ -21,6 +21,8 @@ type pool struct {
 	tiers.Choice
 	// mirror is for copies of calls. They never pass a network gateway, which sends calls for an empty lane to the usual instances.
 	mirror bool
+	// leg is the mark of one of the pool's legs, or empty for its usual cluster.
+	leg string
 }
 
 const (
@@ -50,7 +52,7 @@ func (p pool) suffix() string {
 	if p.Center != "" {
 		name += "@" + p.Center
 	}
-	if name == "" {
+	if name += p.leg; name == "" {
 		return ""
 	}
 	return "|" + name
@@ -82,6 +84,8 @@ type poolState struct {
 	reach tiers.Reach
 	// ejectable is the percentage of the endpoints that outlier detection may eject.
 	ejectable uint32
+	// tlsFirst says that gRPC clients prefer the leg with TLS.
+	tlsFirst bool
 }
 
 func (p pools) alike(o pools) bool { return p.leftOut == o.leftOut && maps.Equal(p.states, o.states) }
@@ -94,7 +98,7 @@ func renderPools(s *catalog.Service, v View) (pools, []Resource, error) {
 		out.all = append(out.all, pool{Choice: tiers.Choice{Lane: lane}})
 	}
 	outliers := s.Policy != nil && s.Policy.Outliers != nil
-	if len(out.all) == 0 && !outliers && !v.follows(s) {
+	if len(out.all) == 0 && !outliers && !v.follows(s) && !v.hasLegs(s) {
 		return out, nil, nil
 	}
 	out.states = map[string]poolState{}
@@ -112,6 +116,9 @@ func renderPools(s *catalog.Service, v View) (pools, []Resource, error) {
 				}
 				if outliers {
 					state.ejectable = ejectable(from.Arrange(chosen))
+				}
+				if v.hasLegs(s) {
+					state.tlsFirst = v.legAssignment(p, chosen, at.destination, &b)
 				}
 				if out.states[p.cluster(at.destination)] = state; i > 0 {
 					b.add(assignment(p.cluster(at.destination), chosen, at.destination, v))
@@ -151,7 +158,7 @@ func (v View) policyPools(s *catalog.Service) []pool {
 	for _, r := range policy.Routes {
 		subsets = append(subsets, r.Split...)
 		if r.Mirror != nil && r.Mirror.Lane != "" && v.Class.isEnvoy() {
-			p := pool{tiers.Choice{Lane: r.Mirror.Lane}, true}
+			p := pool{Choice: tiers.Choice{Lane: r.Mirror.Lane}, mirror: true}
 			byName[p.suffix()] = p
 		}
 	}

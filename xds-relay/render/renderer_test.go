@@ -24,7 +24,9 @@ func contents(log *feed.Log) map[Name]string {
 
 // diverged compares a feed that was updated with a new rendering of the catalog.
 func diverged(r *relay) string {
-	fresh, _ := New(hangzhou)
+	view := r.renderer.View()
+	view.broken = 0
+	fresh, _ := New(view)
 	log := feed.NewLog("fresh", feed.Filter{}, feed.Options{})
 	if _, err := fresh.Begin(r.catalog, 1, log); err != nil {
 		return err.Error()

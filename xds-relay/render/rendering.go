@@ -79,7 +79,8 @@ func likenessOf(before, now rendering, v View) likeness {
 		return likeness{}
 	}
 	ports := portsAlike(before.service, s)
-	shape := ports && policiesAlike(before.service, s) && before.pools.alike(now.pools) && v.hasUnits(before.service) == v.hasUnits(s)
+	shape := ports && policiesAlike(before.service, s) && before.pools.alike(now.pools) && v.hasUnits(before.service) == v.hasUnits(s) &&
+		gatewaysAlike(before.service, s)
 	balanced := v.balancing(before.service) == v.balancing(s)
 	return likeness{
 		listeners: ports,

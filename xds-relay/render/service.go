@@ -2,10 +2,12 @@ package render
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -17,6 +19,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -79,6 +82,9 @@ func poolClusters(s *catalog.Service, to destination, all pools, v View, b *buil
 	for _, p := range append([]pool{{}}, all.all...) {
 		name := p.cluster(to)
 		b.add(v.cluster(name, s, to.port, to.cell, all.states[name]))
+		if v.hasLegs(s) {
+			v.legClusters(s, p, to, all.states[name], b)
+		}
 	}
 }
 
@@ -184,11 +190,14 @@ func (f *refiner) httpRoutes(config *routev3.RouteConfiguration) (Resource, erro
 		f.applyImportance(host)
 	}
 	if class == ClassGRPC {
-		b.fail(f.nameInAdvance(host))
+		b.fail(f.nameInAdvance(host, f.useLegs(host)))
 	}
 	needs := needsOf(config)
 	if class.isEnvoy() {
 		b.fail(proxyPolicy(host, s.Policy))
+	}
+	if class == ClassNetworkGateway {
+		b.fail(f.view.checkAtGateway(host, s))
 	}
 	if class == ClassGateway && s.Units != nil {
 		b.fail(followGuards(config))
@@ -207,7 +216,7 @@ func (f *refiner) httpRoutes(config *routev3.RouteConfiguration) (Resource, erro
 // needsOf returns the clusters to which routes send calls, and their endpoints.
 func needsOf(config *routev3.RouteConfiguration) (needs []Name) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(clustersIn(config)))) {
-		needs = append(needs, Name{TypeCluster, name}, Name{TypeEndpoint, name})
+		needs = append(needs, Name{TypeCluster, name}, Name{TypeEndpoint, strings.TrimSuffix(name, aggregateMark)})
 	}
 	return needs
 }
@@ -256,22 +265,26 @@ func connectTimeoutOf(s *catalog.Service) time.Duration {
 
 // cluster renders the cluster of a pool. cell is empty if the pool is in none.
 func (v View) cluster(name string, s *catalog.Service, p *modelpb.Port, cell string, state poolState) (Resource, error) {
-	c := edsCluster(name, connectTimeoutOf(s))
+	c, err := v.newCluster(name, s, p, cell, state)
+	if err != nil {
+		return Resource{}, err
+	}
+	return encode(TypeCluster, name, c, Name{TypeEndpoint, name})
+}
+
+func (v View) newCluster(name string, s *catalog.Service, p *modelpb.Port, cell string, state poolState) (c *clusterv3.Cluster, err error) {
+	c = edsCluster(name, connectTimeoutOf(s))
 	c.LbPolicy = v.balancing(s)
 	v.reportLoad(c)
 	if v.Class.isEnvoy() {
 		c.Metadata = cellLabels(s, cell)
-		if err := proxied(c, p); err != nil {
-			return Resource{}, err
+		options := upstreamHTTP(model.HTTPVersion(p))
+		if v.Class == ClassNetworkGateway && s.Policy.MutualTLS() {
+			options.HttpFilters, err = upstreamFilters(nameCaller()...)
 		}
+		err = errors.Join(err, proxied(c, options), v.secureGateways(c, s))
 	}
-	if err := v.limit(c, s.Policy, state); err != nil {
-		return Resource{}, err
-	}
-	if err := v.secure(c, s); err != nil {
-		return Resource{}, err
-	}
-	return encode(TypeCluster, name, c, Name{TypeEndpoint, name})
+	return c, errors.Join(err, v.limit(c, s.Policy, state), v.secure(c, s))
 }
 
 func edsCluster(name string, connect time.Duration) *clusterv3.Cluster {

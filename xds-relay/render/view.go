@@ -63,6 +63,8 @@ type View struct {
 
 	// tlsMark ends the names of localities while a service with access rules is rendered.
 	tlsMark string
+	// gateway is the workload that may name another caller, while access rules are rendered. It may be empty.
+	gateway string
 	// broken is a set of rules that a test breaks on purpose.
 	broken breakage
 }

@@ -34,11 +34,13 @@ type stream struct {
 	ended chan error
 
 	// mu guards the fields below. They are empty until the first request, and core is nil again after the last.
-	mu    sync.Mutex
-	node  string
-	view  string
-	core  *core
-	timer *time.Timer
+	mu   sync.Mutex
+	node string
+	view string
+	// certified is the result of Config.Certified.
+	certified bool
+	core      *core
+	timer     *time.Timer
 }
 
 // connection identifies the connection of a stream. All callers at a Unix socket count as one.
@@ -164,6 +166,7 @@ func begin[S interface{ shared() *core }](st *stream, first *corev3.Node, open f
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.node, st.view, st.core = first.GetId(), v.Class, core
+	st.certified = s.cfg.Certified != nil && s.cfg.Certified(node)
 	return own, nil
 }
 

@@ -49,6 +49,28 @@ func (s *Server) Census(flushed time.Time) Census {
 	return Census{all, len(behind)}
 }
 
+// Caller describes a stream that uses clusters.
+type Caller struct {
+	DataPlane
+	View string
+	// Certified is the result of Config.Certified. Behind is as in Census. Refuses says that a Refusal of the stream holds.
+	Certified, Behind, Refuses bool
+}
+
+// Callers is like Census, with an entry for each stream.
+func (s *Server) Callers(flushed time.Time) (all []Caller) {
+	for _, st := range s.sorted() {
+		st.mu.Lock()
+		if st.core != nil {
+			if uses, lacks := st.core.census(flushed); uses {
+				all = append(all, Caller{DataPlane{st.identity, st.node}, st.view, st.certified, lacks, len(st.core.refusals(st.node)) > 0})
+			}
+		}
+		st.mu.Unlock()
+	}
+	return all
+}
+
 // census reports whether the client requests clusters, and whether it lacks a change from before a time.
 func (s *core) census(before time.Time) (uses, lacks bool) {
 	if sub := s.types[ClusterType]; sub == nil || sub.set == nil && !sub.wildcard {

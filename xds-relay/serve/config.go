@@ -26,6 +26,8 @@ type Config struct {
 	// Secret returns a secret that belongs to one data plane, as an encoded google.protobuf.Any, or false. It must be pure. If it is set,
 	// the server has the incremental form of SDS as a service of its own.
 	Secret func(n Node, name string) (body []byte, ok bool)
+	// Certified reports whether a data plane can show a certificate in its calls, for Server.Callers. It may be nil.
+	Certified func(Node) bool
 	// Ready reports whether the resources are complete. Before that, streams are refused with UNAVAILABLE, without any response.
 	// With nil, it is enough that the Resources of the default view have their first commit mark. Ready is called when a stream opens,
 	// and must not block.

@@ -7,7 +7,8 @@ import (
 )
 
 // The Listener of a gRPC server contains its own address, so it can't be in the feed. Whether it has TLS depends on a policy, which is in
-// the feed, as routes. Such a listener is derived from both. Everything here needs the table's write lock.
+// the feed, as routes. Such a listener is derived from both, as is the listener of a network gateway.
+// Everything here needs the table's write lock.
 
 // requested returns the entry for a name that is not in the feed, and that a stream now requests.
 func (t *table) requested(sh *shelf, name string) *entry {

@@ -143,6 +143,19 @@ resources:
   name: access/orders
   typed_config:
     '@type': type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBAC
+    rules:
+      policies:
+        allow-0:
+          permissions:
+          - any: true
+          principals:
+          - and_ids:
+              ids:
+              - not_id:
+                  header:
+                    name: x-pentad-caller
+                    present_match: true
+              - any: true
     rules_stat_prefix: access.
     shadow_rules:
       policies:
@@ -150,7 +163,15 @@ resources:
           permissions:
           - any: true
           principals:
-          - authenticated:
-              principal_name:
-                exact: spiffe://pentad.example/workload/checkout
+          - and_ids:
+              ids:
+              - not_id:
+                  header:
+                    name: x-pentad-caller
+                    present_match: true
+              - or_ids:
+                  ids:
+                  - authenticated:
+                      principal_name:
+                        exact: spiffe://pentad.example/workload/checkout
     shadow_rules_stat_prefix: access.

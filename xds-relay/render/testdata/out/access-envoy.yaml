@@ -153,19 +153,27 @@ resources:
           permissions:
           - any: true
           principals:
-          - authenticated:
-              principal_name:
-                exact: spiffe://pentad.example/workload/checkout
           - and_ids:
               ids:
-              - authenticated:
-                  principal_name:
-                    safe_regex:
-                      regex: spiffe://pentad\.example/workload/pod/[!-.0-~]+/shop/web
               - not_id:
-                  authenticated:
-                    principal_name:
-                      exact: spiffe://pentad.example/workload/pod/hz-a/shop/web
+                  header:
+                    name: x-pentad-caller
+                    present_match: true
+              - or_ids:
+                  ids:
+                  - authenticated:
+                      principal_name:
+                        exact: spiffe://pentad.example/workload/checkout
+                  - and_ids:
+                      ids:
+                      - authenticated:
+                          principal_name:
+                            safe_regex:
+                              regex: spiffe://pentad\.example/workload/pod/[!-.0-~]+/shop/web
+                      - not_id:
+                          authenticated:
+                            principal_name:
+                              exact: spiffe://pentad.example/workload/pod/hz-a/shop/web
         allow-1:
           permissions:
           - and_rules:
@@ -213,9 +221,17 @@ resources:
                           safe_regex:
                             regex: '[!-~]*[?&;](?:[_.]method=|[\w.]*%(?:2[eE]|5[fF]|6|74))[!-~]*'
           principals:
-          - authenticated:
-              principal_name:
-                prefix: spiffe://pentad.example/workload/audit/
+          - and_ids:
+              ids:
+              - not_id:
+                  header:
+                    name: x-pentad-caller
+                    present_match: true
+              - or_ids:
+                  ids:
+                  - authenticated:
+                      principal_name:
+                        prefix: spiffe://pentad.example/workload/audit/
         allow-2:
           permissions:
           - and_rules:
@@ -252,7 +268,13 @@ resources:
                         name: x-rewrite-url
                         present_match: true
           principals:
-          - any: true
+          - and_ids:
+              ids:
+              - not_id:
+                  header:
+                    name: x-pentad-caller
+                    present_match: true
+              - any: true
     rules_stat_prefix: access.
     shadow_rules_stat_prefix: access.
 - '@type': type.googleapis.com/envoy.config.core.v3.TypedExtensionConfig

@@ -89,7 +89,20 @@ resources:
       typed_per_filter_config:
         pentad.access:
           '@type': type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBACPerRoute
-          rbac: {}
+          rbac:
+            rules:
+              policies:
+                allow-0:
+                  permissions:
+                  - any: true
+                  principals:
+                  - and_ids:
+                      ids:
+                      - not_id:
+                          header:
+                            name: x-pentad-caller
+                            present_match: true
+                      - any: true
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   address:
     socket_address:

@@ -110,19 +110,27 @@ resources:
                   permissions:
                   - any: true
                   principals:
-                  - authenticated:
-                      principal_name:
-                        exact: spiffe://pentad.example/workload/checkout
                   - and_ids:
                       ids:
-                      - authenticated:
-                          principal_name:
-                            safe_regex:
-                              regex: spiffe://pentad\.example/workload/pod/[!-.0-~]+/shop/web
                       - not_id:
-                          authenticated:
-                            principal_name:
-                              exact: spiffe://pentad.example/workload/pod/hz-a/shop/web
+                          header:
+                            name: x-pentad-caller
+                            present_match: true
+                      - or_ids:
+                          ids:
+                          - authenticated:
+                              principal_name:
+                                exact: spiffe://pentad.example/workload/checkout
+                          - and_ids:
+                              ids:
+                              - authenticated:
+                                  principal_name:
+                                    safe_regex:
+                                      regex: spiffe://pentad\.example/workload/pod/[!-.0-~]+/shop/web
+                              - not_id:
+                                  authenticated:
+                                    principal_name:
+                                      exact: spiffe://pentad.example/workload/pod/hz-a/shop/web
                 allow-2:
                   permissions:
                   - and_rules:
@@ -136,7 +144,13 @@ resources:
                               path:
                                 prefix: /grpc.health.v1.Health/
                   principals:
-                  - any: true
+                  - and_ids:
+                      ids:
+                      - not_id:
+                          header:
+                            name: x-pentad-caller
+                            present_match: true
+                      - any: true
 - '@type': type.googleapis.com/envoy.config.listener.v3.Listener
   address:
     socket_address:

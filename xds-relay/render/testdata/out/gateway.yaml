@@ -488,6 +488,7 @@ resources:
                 '@type': type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                 mutations:
                   request_mutations:
+                  - remove: x-pentad-caller
                   - remove: x-pentad-service
                   - append:
                       append_action: OVERWRITE_IF_EXISTS_OR_ADD
