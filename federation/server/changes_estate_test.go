@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"strings"
@@ -22,7 +23,12 @@ const (
 // person issues a new certificate, and returns what selects it in a request.
 func (e *tenantEstate) person(name string, groups ...string) string {
 	key := fmt.Sprint(name, len(e.users))
-	e.users[key] = &http.Transport{TLSClientConfig: e.source(identity.RoleOperator, name, groups...).Client(identity.RoleServer)}
+	files := issue(e.t, e.authority, identity.ID{TrustDomain: trustDomain, Role: identity.RoleOperator, Name: name}, groups...)
+	personal, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+	check(e.t, err)
+	config := e.source(identity.RoleOperator, "unused").Client(identity.RoleServer)
+	config.GetClientCertificate, config.Certificates = nil, []tls.Certificate{personal}
+	e.users[key] = &http.Transport{TLSClientConfig: config}
 	e.t.Cleanup(e.users[key].CloseIdleConnections)
 	return key
 }

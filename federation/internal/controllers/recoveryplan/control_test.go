@@ -21,6 +21,16 @@ func TestAFreezeSkipsADrill(t *testing.T) {
 	})
 }
 
+func TestATriggerRunsDuringAFreeze(t *testing.T) {
+	run(t, func(e *estate) {
+		e.declare("hz", triggered(v1alpha1.TriggerRun))
+		e.freeze()
+		e.kill("hz")
+		pass(4 * time.Minute)
+		e.want("fires again only after", done)
+	})
+}
+
 func TestADrillNeedsTwoPeopleAndReturnsDuringAFreeze(t *testing.T) {
 	run(t, func(e *estate) {
 		e.declare("hz", daily(5*time.Minute))
