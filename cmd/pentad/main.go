@@ -25,6 +25,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
 	"pentad.dev/pentad/cmd/pentad/internal/token"
+	"pentad.dev/pentad/cmd/pentad/internal/trail"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
@@ -33,7 +34,7 @@ import (
 const (
 	exitFailed  = 1 // the command failed, or the verdict of a drill is no
 	exitUsage   = 2 // a flag, file, object or folder is wrong; nothing was started or changed
-	exitUnknown = 3 // pentad doctor found no failure, but could not make every check; or the result of a recovery or its check is unknown
+	exitUnknown = 3 // pentad doctor or audit verify found no failure, but could not make every check; or the result of a recovery or its check is unknown
 	exitHeld    = 4 // a recovery waits for a person
 	exitFlawed  = 5 // a recovery has passed all stages, but not everything went as planned
 )
@@ -68,7 +69,7 @@ func exitStatus(err error) int {
 	if _, ok := errors.AsType[*process.UsageError](err); ok {
 		return exitUsage
 	}
-	if errors.Is(err, doctor.ErrUnknown) {
+	if errors.Is(err, doctor.ErrUnknown) || errors.Is(err, trail.ErrUnknown) {
 		return exitUnknown
 	}
 	return exitFailed
@@ -95,7 +96,7 @@ report).`,
 		group("Deploy", pack.NewCommand(), app.NewCommand(), app.NewRemovalCommand()),
 		group("Move traffic", newRecoveryCommand(), newSwitchoverCommand(), newShiftCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand(), entry.NewCommand()),
 		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
-		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(), newBreakGlassCommand(),
+		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(), newBreakGlassCommand(), trail.NewCommand(),
 			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
 	)...)
 }

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
+	"pentad.dev/pentad/internal/audit/remote"
 	"pentad.dev/pentad/internal/recoveryreport"
 	"pentad.dev/pentad/process"
 )
@@ -53,5 +54,7 @@ func readRecoveryReport(cmd *cobra.Command, c *client.Client, args []string) (re
 	if err != nil {
 		return recoveryreport.Report{}, err
 	}
-	return recoveryreport.New(run, time.Now(), process.Version()), nil
+	report := recoveryreport.New(run, time.Now(), process.Version())
+	report.AuditHead, report.AuditUnknown = remote.Head(cmd.Context(), c)
+	return report, nil
 }

@@ -52,6 +52,8 @@ type signOnDesk struct {
 	dir, api, console string
 	provider          *signontest.Provider
 	browser           *http.Client
+	// secrets must not appear in the server's logs.
+	secrets []string
 }
 
 func newSignOnDesk(t *testing.T) *signOnDesk {
@@ -78,6 +80,7 @@ func newSignOnDesk(t *testing.T) *signOnDesk {
 		if all := log.String() + d.read("certs/server/a/data/audit.log"); strings.Contains(all, "eyJ") || !strings.Contains(all, signontest.User) {
 			t.Error("the logs must name the user, and have no token")
 		}
+		d.hasNoSecret(log.String() + d.read("certs/server/a/data/audit.log"))
 		if t.Failed() {
 			t.Log(log.String())
 		}

@@ -29,6 +29,9 @@ func (f *FSM) Apply(index uint64, encoded []byte) []byte {
 	// Only Apply and Restore write, one at a time. So this code may read the state without the lock.
 	e := f.begin(index, command)
 	result := e.execute(command)
+	if result.OK && e.actor != nil {
+		e.auditCommand(command)
+	}
 	answer := result.encode()
 	f.publish(e, command.GetId(), answer)
 	return answer

@@ -81,7 +81,7 @@ func beyond(command *intentpb.Command, level uint32) *LevelError {
 	if needs := levelOf(command); needs > level {
 		return &LevelError{What: whatOf(command), Needs: needs, Has: level}
 	}
-	if command.GetActor() != nil && level < contract.Level {
+	if (command.GetActor() != nil || command.GetDiff() != "") && level < contract.Level {
 		return &LevelError{What: "the actor of a command", Needs: contract.Level, Has: level}
 	}
 	for _, owned := range command.GetUpdateStatus().GetOwned() {

@@ -70,6 +70,7 @@ func (f *FSM) Reincarnate(now time.Time, self *intentpb.Server, longest time.Dur
 	if errs := e.startIncarnation(first, longest, self); len(errs) > 0 {
 		return fmt.Errorf("%w: %w", ErrReincarnate, errs.ToAggregate())
 	}
+	e.auditRestore(self.GetName())
 	f.replace(e.state, f.answers)
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/internal/audit"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -87,6 +88,7 @@ type decodedSnapshot struct {
 	lastInvitation, lastIdentity string
 	// owned is true if the snapshot contained the ownership. The oldest snapshots have none.
 	owned bool
+	trail []string
 }
 
 func (p *decodedSnapshot) add(frame *intentpb.Frame) error {
@@ -113,6 +115,9 @@ func (p *decodedSnapshot) add(frame *intentpb.Frame) error {
 		return p.addExpiry(part.Cluster)
 	case *intentpb.Frame_Object:
 		return p.addObject(part.Object)
+	case *intentpb.Frame_Audit:
+		p.trail = append(p.trail, part.Audit)
+		return nil
 	case *intentpb.Frame_Answer:
 		id := part.Answer.GetId()
 		if len(id) != IDSize {
@@ -165,6 +170,10 @@ func (p *decodedSnapshot) complete() error {
 	}
 	if err := errors.Join(p.completeMembers(), p.completeIdentities()); err != nil {
 		return err
+	}
+	var err error
+	if p.state.trail, err = audit.Load(p.trail); err != nil {
+		return fmt.Errorf("%w: audit trail: %w", ErrSnapshot, err)
 	}
 	if !p.owned && p.state.incarnation > 0 {
 		p.state.ownership.Epoch = p.state.incarnation << revisionBits

@@ -78,6 +78,9 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 			Answer: &intentpb.Answer{Id: a.id[:], Result: a.result},
 		}})
 	}
+	for _, line := range s.state.trail.Lines() {
+		out.frame(&intentpb.Frame{Part: &intentpb.Frame_Audit{Audit: line}})
+	}
 	out.write([]byte{0})
 	out.write(out.hash.Sum(nil))
 	if out.err == nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/audit"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -33,6 +34,7 @@ type state struct {
 	members   membership
 	// identities holds the known and the revoked certificates.
 	identities identities
+	trail      audit.Trail
 }
 
 func newState() state {

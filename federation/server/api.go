@@ -46,7 +46,7 @@ func (s *Server) openAPI(b *backend) (err error) {
 		Precheck:     registry.Precheck{Red: s.redChecks, RedTargets: s.redTargets, Unready: s.unready, Warnings: s.targetWarnings, Ignored: s.recordIgnoredChecks},
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
 		Issuers: s.issuers, AdmitUser: s.identity.Register().AdmitUser,
-		Pages: s.withCheckup((&operators{s.Core}).pages()), Streams: []string{backupPath}, Proxy: s.proxy,
+		Pages: s.withCheckup(s.trail.with((&operators{s.Core}).pages())), Streams: []string{backupPath}, Proxy: s.proxy,
 		Audit: s.audit, Version: process.Version(), Logger: s.log,
 	})
 	return err

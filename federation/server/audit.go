@@ -21,6 +21,8 @@ const (
 	maxAuditMegabytes     = 10 << 10
 	defaultAuditFiles     = 5
 	maxAuditFiles         = 1000
+	defaultTrailMegabytes = 256
+	minTrailMegabytes     = 32
 )
 
 // Audit limits the size of the audit log, which shares a disk with the Raft log.
@@ -31,6 +33,8 @@ type Audit struct {
 	KeepFiles *int `json:"keepFiles,omitempty"`
 	// KeepDays, if set, is how many days a renamed file is kept.
 	KeepDays *int `json:"keepDays,omitempty"`
+	// TrailMegabytes limits the server's files of the audit trail. The oldest are deleted first. Default 256.
+	TrailMegabytes *int `json:"trailMegabytes,omitempty"`
 }
 
 // validate reports every invalid field.
@@ -44,6 +48,7 @@ func (a Audit) validate() error {
 		{"audit.maxMegabytes", a.MaxMegabytes, 1, maxAuditMegabytes},
 		{"audit.keepFiles", a.KeepFiles, 1, maxAuditFiles},
 		{"audit.keepDays", a.KeepDays, 1, 100 * 366},
+		{"audit.trailMegabytes", a.TrailMegabytes, minTrailMegabytes, maxAuditMegabytes},
 	} {
 		if f.value != nil && (*f.value < f.least || *f.value > f.most) {
 			errs = append(errs, fmt.Errorf("%s: %d is not between %d and %d", f.field, *f.value, f.least, f.most))

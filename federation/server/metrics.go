@@ -224,3 +224,9 @@ func bit(is bool) float64 {
 	}
 	return 0
 }
+
+// trailCopy collects these.
+var (
+	gaugeTrailFailing   = number("server_audit_copy_failing", "1 while the server can't copy the audit trail to its files.")
+	counterTrailSkipped = number("server_audit_skipped_records_total", "Audit records that left the replicated state before the server copied them.")
+)

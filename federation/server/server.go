@@ -29,6 +29,7 @@ type Server struct {
 	api       *apiserver.Server
 	cut       *cut.Cut
 	audit     io.WriteCloser
+	trail     *trailCopy
 	recent    logring.Ring
 	issuers   []apiserver.TrustedIssuer
 	console   *signon.Site // nil if this server serves none
@@ -86,6 +87,10 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 		Listener: s.listeners["admin"], Metrics: env.Metrics, Ready: s.ready, Status: func() any { return s.status() }, Log: s.log,
 	}
 	if err = errors.Join(env.Metrics.Register(s.statusMetrics()), env.Metrics.Register(loadMetrics{s.loads.Reader})); err != nil {
+		return nil, err
+	}
+	s.trail = newTrailCopy(config, s.machine)
+	if err = env.Metrics.Register(s.trail); err != nil {
 		return nil, err
 	}
 	if err = s.openSignOn(); err != nil {
@@ -172,6 +177,7 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.watchOutages(ctx) })
 	group.Go(func() error { return s.sampleLoad(ctx) })
 	group.Go(func() error { return s.serviceList.run(ctx) })
+	group.Go(func() error { s.trail.run(ctx, s.log); return nil })
 	err := group.Wait()
 	if errors.Is(err, ErrRemoved) {
 		s.log.Warn("the server has stopped for good, and its data folder can't be used again: "+

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/audit/remote"
 	"pentad.dev/pentad/internal/recoveryexplain"
 	"pentad.dev/pentad/internal/recoveryreport"
 	"pentad.dev/pentad/internal/timeline"
@@ -227,7 +228,9 @@ func downloadReport(w http.ResponseWriter, v *view) error {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": r.Name + ".html"}))
-	return reportOf(v, r).HTML(w)
+	report := reportOf(v, r)
+	report.AuditHead, report.AuditUnknown = remote.Head(v.request.Context(), v.Client())
+	return report.HTML(w)
 }
 
 func isUnplannedMove(s v1alpha1.StepStatus) bool {

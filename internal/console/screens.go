@@ -9,5 +9,6 @@ func screens() []screen {
 		servicesScreen(),
 		storesScreen(),
 		saleScreen(),
+		changesScreen(),
 	}
 }

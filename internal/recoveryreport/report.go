@@ -27,6 +27,9 @@ type Report struct {
 	Exceptions []string                `json:"exceptions"`
 	Spec       v1alpha1.RecoverySpec   `json:"spec"`
 	Status     v1alpha1.RecoveryStatus `json:"status"`
+	// AuditHead is the newest record of the audit trail, as SEQUENCE:HASH. AuditUnknown says why it could not be read.
+	AuditHead    string `json:"auditHead,omitempty"`
+	AuditUnknown string `json:"auditUnknown,omitempty"`
 }
 
 // New returns the report of a run in any phase. version is the version of this program.

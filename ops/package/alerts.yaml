@@ -311,6 +311,13 @@ groups:
     annotations:
       summary: "{{ $labels.user }} has broken the glass in the last hour: see pentad status"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#somebody-has-broken-the-glass
+  - alert: PentadAuditCopyFails
+    expr: pentad_server_audit_copy_failing == 1 or pentad_server_audit_skipped_records_total > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "The files of {{ $labels.instance }} lack records of the audit trail: see pentad audit verify"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#the-audit-trail-is-not-copied
   - alert: PentadEntryNotReady
     expr: max(sum without (phase) (pentad_server_objects{kind="Entry",phase!="Written"})) > 0
     for: 2m

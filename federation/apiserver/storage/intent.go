@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/internal/audit"
 )
 
 // ErrNotWritten means that a Backend didn't apply a command, and never will.
@@ -182,7 +183,7 @@ func WithActor(ctx context.Context, view intent.View, command *intentpb.Command)
 }
 
 func (s Intent) command(w Write) *intentpb.Command {
-	command := &intentpb.Command{}
+	command := &intentpb.Command{Diff: audit.Diff(w.before, w.Value)}
 	name := s.name(w.Key)
 	switch {
 	case w.Value == nil:

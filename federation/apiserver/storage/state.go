@@ -67,6 +67,8 @@ type Write struct {
 	Key    string
 	Value  []byte
 	Expect uint64
+	// before is the value at that revision, for the audit trail.
+	before []byte
 }
 
 // Outcome is the answer to a Write.

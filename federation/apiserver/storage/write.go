@@ -155,7 +155,7 @@ func (w *swap) run(ctx context.Context, cached, out runtime.Object) error {
 			}
 			continue
 		}
-		outcome, err := w.s.state.Propose(ctx, Write{Key: w.key, Value: a.value, Expect: h.revision})
+		outcome, err := w.s.state.Propose(ctx, Write{Key: w.key, Value: a.value, Expect: h.revision, before: h.plain})
 		if err != nil {
 			return err
 		}

@@ -227,7 +227,9 @@ type Command struct {
 	//	*Command_Resync
 	Operation isCommand_Operation `protobuf_oneof:"operation"`
 	// actor is the user whose request caused the command. The servers' own commands have none. From level 5 on.
-	Actor         *Actor `protobuf:"bytes,33,opt,name=actor,proto3" json:"actor,omitempty"`
+	Actor *Actor `protobuf:"bytes,33,opt,name=actor,proto3" json:"actor,omitempty"`
+	// diff describes the change of an object for the audit trail. Level 5.
+	Diff          string `protobuf:"bytes,41,opt,name=diff,proto3" json:"diff,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -585,6 +587,13 @@ func (x *Command) GetActor() *Actor {
 		return x.Actor
 	}
 	return nil
+}
+
+func (x *Command) GetDiff() string {
+	if x != nil {
+		return x.Diff
+	}
+	return ""
 }
 
 type isCommand_Operation interface {
@@ -4244,8 +4253,8 @@ func (x *FieldError) GetMessage() string {
 }
 
 // Frame is a part of a snapshot. The parts have this order: one Header, the ownership, the Servers by name, the Tokens
-// and the Invitations by hash, the Identities by name, the Objects by kind and name, the expired clusters by name, and
-// the Answers from the oldest on.
+// and the Invitations by hash, the Identities by name, the Objects by kind and name, the expired clusters by name,
+// the Answers from the oldest on, and the audit trail.
 type Frame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Part:
@@ -4259,6 +4268,7 @@ type Frame struct {
 	//	*Frame_Cluster
 	//	*Frame_Invitation
 	//	*Frame_Identity
+	//	*Frame_Audit
 	Part          isFrame_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4382,6 +4392,15 @@ func (x *Frame) GetIdentity() *Identity {
 	return nil
 }
 
+func (x *Frame) GetAudit() string {
+	if x != nil {
+		if x, ok := x.Part.(*Frame_Audit); ok {
+			return x.Audit
+		}
+	}
+	return ""
+}
+
 type isFrame_Part interface {
 	isFrame_Part()
 }
@@ -4426,6 +4445,11 @@ type Frame_Identity struct {
 	Identity *Identity `protobuf:"bytes,9,opt,name=identity,proto3,oneof"`
 }
 
+type Frame_Audit struct {
+	// audit is one line of the audit trail. From level 5 on.
+	Audit string `protobuf:"bytes,10,opt,name=audit,proto3,oneof"`
+}
+
 func (*Frame_Header) isFrame_Part() {}
 
 func (*Frame_Object) isFrame_Part() {}
@@ -4443,6 +4467,8 @@ func (*Frame_Cluster) isFrame_Part() {}
 func (*Frame_Invitation) isFrame_Part() {}
 
 func (*Frame_Identity) isFrame_Part() {}
+
+func (*Frame_Audit) isFrame_Part() {}
 
 // Header is the first part of a snapshot.
 type Header struct {
@@ -6065,7 +6091,7 @@ var File_federation_intent_intentpb_intent_proto protoreflect.FileDescriptor
 
 const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
-	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xc5\x11\n" +
+	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xd9\x11\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12-\n" +
 	"\x13proposed_at_unix_ms\x18\x02 \x01(\x03R\x10proposedAtUnixMs\x122\n" +
@@ -6109,7 +6135,8 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\rupdate_status\x18\" \x01(\v2\x1e.pentad.intent.v1.UpdateStatusH\x00R\fupdateStatus\x12)\n" +
 	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x122\n" +
 	"\x06resync\x18( \x01(\v2\x18.pentad.intent.v1.ResyncH\x00R\x06resync\x12-\n" +
-	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actorB\v\n" +
+	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actor\x12\x12\n" +
+	"\x04diff\x18) \x01(\tR\x04diffB\v\n" +
 	"\toperation\"o\n" +
 	"\x05Actor\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
@@ -6373,7 +6400,7 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xe9\x03\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\x81\x04\n" +
 	"\x05Frame\x122\n" +
 	"\x06header\x18\x01 \x01(\v2\x18.pentad.intent.v1.HeaderH\x00R\x06header\x122\n" +
 	"\x06object\x18\x02 \x01(\v2\x18.pentad.intent.v1.ObjectH\x00R\x06object\x122\n" +
@@ -6385,7 +6412,9 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
 	"invitation\x18\b \x01(\v2\x1c.pentad.intent.v1.InvitationH\x00R\n" +
 	"invitation\x128\n" +
-	"\bidentity\x18\t \x01(\v2\x1a.pentad.intent.v1.IdentityH\x00R\bidentityB\x06\n" +
+	"\bidentity\x18\t \x01(\v2\x1a.pentad.intent.v1.IdentityH\x00R\bidentity\x12\x16\n" +
+	"\x05audit\x18\n" +
+	" \x01(\tH\x00R\x05auditB\x06\n" +
 	"\x04part\"\xb8\x02\n" +
 	"\x06Header\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
@@ -6793,6 +6822,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Frame_Cluster)(nil),
 		(*Frame_Invitation)(nil),
 		(*Frame_Identity)(nil),
+		(*Frame_Audit)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

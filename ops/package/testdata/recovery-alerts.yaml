@@ -38,3 +38,11 @@ tests:
   promql_expr_test:
   - {expr: &glass 'count(ALERTS{alertstate="firing",alertname="PentadBreakGlass"})', eval_time: 0m, exp_samples: [{labels: '{}', value: 1}]}
   - {expr: *glass, eval_time: 1m, exp_samples: []}
+- interval: 1m
+  input_series:
+  - {series: 'pentad_server_audit_copy_failing{instance="a"}', values: 1 1 0x4}
+  - {series: 'pentad_server_audit_skipped_records_total{instance="a"}', values: 0 0 0 7x3}
+  promql_expr_test:
+  - {expr: &audit 'count(ALERTS{alertstate="firing",alertname="PentadAuditCopyFails"})', eval_time: 1m, exp_samples: [{labels: '{}', value: 1}]}
+  - {expr: *audit, eval_time: 2m, exp_samples: []}
+  - {expr: *audit, eval_time: 4m, exp_samples: [{labels: '{}', value: 1}]}
