@@ -21,6 +21,7 @@ var lateFields = map[string][]lateField{
 		{5, "spec.routes[].timeout: 0s", func(o Object) bool { return slices.ContainsFunc(o.(*ServicePolicy).Spec.Routes, Route.unlimited) }},
 		{5, "spec.gateway.allowEscapedSlashes", func(o Object) bool { g := o.(*ServicePolicy).Spec.Gateway; return g != nil && g.AllowEscapedSlashes }},
 		{5, "spec.gateway.allowUnderscores", func(o Object) bool { g := o.(*ServicePolicy).Spec.Gateway; return g != nil && g.AllowUnderscores }},
+		{5, "spec.endpointsPerCaller", func(o Object) bool { return o.(*ServicePolicy).Spec.EndpointsPerCaller != 0 }},
 		{4, "spec.gateway", func(o Object) bool { return o.(*ServicePolicy).Spec.Gateway != nil }},
 		{4, "spec.weights", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Weights) > 0 }},
 		{4, "spec.split", func(o Object) bool { return len(o.(*ServicePolicy).Spec.Split) > 0 }},

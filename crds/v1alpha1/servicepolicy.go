@@ -60,6 +60,11 @@ type ServicePolicySpec struct {
 	// hashHeader names a header, such as x-user-id. Calls with the same value go to the same instance.
 	// +optional
 	HashHeader string `json:"hashHeader,omitempty"`
+	// endpointsPerCaller gives each caller only about this many endpoints of a large service: 100 to 10000. Relays divide the endpoints
+	// among the replicas of each calling workload, so the load is even if these make equally many calls. A workload with too few replicas
+	// gets more endpoints for each. Gateways ignore it. It can't be used with hashHeader. Empty means all endpoints.
+	// +optional
+	EndpointsPerCaller int32 `json:"endpointsPerCaller,omitempty"`
 	// retries says which failed calls are sent again. Without it, only calls that reached no server are.
 	// +optional
 	Retries *Retries `json:"retries,omitempty"`

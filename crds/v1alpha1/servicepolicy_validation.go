@@ -48,6 +48,7 @@ func validateTraffic(path *field.Path, spec *ServicePolicySpec) field.ErrorList 
 		validateRetries(path.Child("retries"), spec.Retries),
 		validateLimits(path.Child("limits"), spec.Limits),
 		validateOutliers(path.Child("outliers"), spec.Outliers),
+		validateEndpointsPerCaller(path.Child("endpointsPerCaller"), spec),
 		validateSet(path.Child("calls"), spec.Calls, MaxCallees,
 			func(name string) bool { return len(validation.IsDNS1123Subdomain(name)) == 0 }, "must be the name of a service, as in payments.shop"),
 	)
@@ -67,6 +68,18 @@ func validateTraffic(path *field.Path, spec *ServicePolicySpec) field.ErrorList 
 		}
 	}
 	return errs
+}
+
+func validateEndpointsPerCaller(path *field.Path, spec *ServicePolicySpec) field.ErrorList {
+	const least, most = 100, 10_000
+	switch n := spec.EndpointsPerCaller; {
+	case n == 0:
+	case n < least || n > most:
+		return field.ErrorList{field.Invalid(path, n, validation.InclusiveRangeError(least, most))}
+	case spec.HashHeader != "":
+		return field.ErrorList{field.Invalid(path, n, "hashHeader needs the same endpoints at every caller: remove one of the two fields")}
+	}
+	return nil
 }
 
 // All reports whether every call matches.

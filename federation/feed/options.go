@@ -26,6 +26,9 @@ type Options struct {
 	// MaxStaged is the approximate number of bytes that incomplete batches may use on one stream. 0 means 1 GiB. If a
 	// batch of a feed doesn't fit, the receiver declines that feed on the stream.
 	MaxStaged int
+	// MaxValue is the largest value that a writer may commit, in bytes. 0 means the constant MaxValue. Larger values can be neither sent
+	// nor stored, so only a log that stays in its process may raise it.
+	MaxValue int
 	// FS replaces the disk. Nil means the operating system's file system.
 	FS FS
 	// Log receives what an operator must know, such as a corrupt snapshot. If it is nil, nothing is logged.
@@ -66,6 +69,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MaxStaged == 0 {
 		o.MaxStaged = 1 << 30
+	}
+	if o.MaxValue == 0 {
+		o.MaxValue = MaxValue
 	}
 	if o.FS == nil {
 		o.FS = osFS{}

@@ -176,9 +176,9 @@ func (l *Log) check(changes []Change) error {
 			return fmt.Errorf("feed %s: %s %q…: %w: kind and key have %d bytes, at most %d are allowed",
 				l.id, c.Kind[:min(len(c.Kind), 64)], c.Key[:min(len(c.Key), 64)], ErrTooLarge, n, maxName)
 		}
-		if len(c.Value) > MaxValue {
+		if len(c.Value) > l.opts.MaxValue {
 			return fmt.Errorf("feed %s: %s %q: %w: its value has %d bytes, at most %d are allowed",
-				l.id, c.Kind, c.Key[:min(len(c.Key), 64)], ErrTooLarge, len(c.Value), MaxValue)
+				l.id, c.Kind, c.Key[:min(len(c.Key), 64)], ErrTooLarge, len(c.Value), l.opts.MaxValue)
 		}
 	}
 	return nil

@@ -11889,6 +11889,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_ServicePolicySpec(ref common.Referenc
 							Format:      "",
 						},
 					},
+					"endpointsPerCaller": {
+						SchemaProps: spec.SchemaProps{
+							Description: "endpointsPerCaller gives each caller only about this many endpoints of a large service: 100 to 10000. Relays divide the endpoints among the replicas of each calling workload, so the load is even if these make equally many calls. A workload with too few replicas gets more endpoints for each. Gateways ignore it. It can't be used with hashHeader. Empty means all endpoints.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 					"retries": {
 						SchemaProps: spec.SchemaProps{
 							Description: "retries says which failed calls are sent again. Without it, only calls that reached no server are.",
