@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // snapshotSuffix is the extension of snapshots in a set's directory. The rest of the file name is the feed's escaped
@@ -25,12 +27,14 @@ func (s *Set) load() error {
 	if err != nil {
 		return fmt.Errorf("feeds: %w", err)
 	}
-	slices.Sort(names)
+	slices.Sort(names) // a snapshot comes before its journal
 	for _, file := range names {
 		path := filepath.Join(s.dir, file)
 		var err error
 		if name, ok := strings.CutSuffix(file, snapshotSuffix); ok {
 			err = s.loadSnapshot(path, name)
+		} else if name, ok := strings.CutSuffix(file, journalSuffix); ok {
+			err = s.loadJournal(path, name)
 		} else if name, ok := strings.CutSuffix(file, removedSuffix); ok {
 			err = s.loadRemoval(path, name)
 		} else if strings.HasSuffix(file, snapshotSuffix+newSuffix) || strings.HasSuffix(file, removedSuffix+newSuffix) {
@@ -50,54 +54,73 @@ func (s *Set) load() error {
 }
 
 func (s *Set) loadSnapshot(path, name string) error {
-	l, err := s.read(path, name)
+	f, err := s.opts.FS.Open(path)
 	if err != nil {
 		return err
 	}
+	defer f.Close()
+	d := &onDisk{sum: xxhash.New()}
+	l, err := readSnapshot(io.TeeReader(f, d), s.opts)
+	if err != nil {
+		return err
+	}
+	if id, err := url.PathUnescape(name); err != nil || ID(id) != l.id {
+		return fmt.Errorf("%w: it contains feed %s, not the one that its name says", ErrCorrupt, l.id)
+	}
 	l.observer = s.observe
-	s.logs[l.id], s.saved[l.id] = l, l.stored()
+	d.log, d.stored = l, l.stored()
+	s.logs[l.id], s.saved[l.id] = l, d
 	return nil
 }
 
-func (s *Set) read(path, name string) (*Log, error) {
-	f, err := s.opts.FS.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	l, err := readSnapshot(f, s.opts)
-	if err != nil {
-		return nil, err
-	}
-	if id, err := url.PathUnescape(name); err != nil || ID(id) != l.id {
-		return nil, fmt.Errorf("%w: it contains feed %s, not the one that its name says", ErrCorrupt, l.id)
-	}
-	return l, nil
+// path returns the path of one of a feed's files.
+func (s *Set) path(id ID, suffix string) string {
+	return filepath.Join(s.dir, url.PathEscape(string(id))+suffix)
 }
 
-// save replaces the feed's snapshot in one step: after a crash either the old or the new one is there. The caller has
-// filled s.saving.
-func (s *Set) save(l *Log) error {
-	if l.Position().IsZero() {
-		return nil
+// saveMode says where a save may put changes.
+type saveMode bool
+
+const (
+	toJournal  saveMode = false // if they fit
+	toSnapshot saveMode = true
+)
+
+// save writes what the disk lacks of a log. The caller has filled s.saving.
+func (s *Set) save(l *Log, mode saveMode) error {
+	if d := s.saved[l.id]; d != nil && d.log == l {
+		if !d.journal && d.stored == l.stored() {
+			return nil
+		}
+		if mode == toJournal {
+			if done, err := s.extendJournal(d); done || err != nil {
+				return err
+			}
+		}
 	}
-	if s.saved[l.id] == l.stored() {
-		return nil
+	return s.saveSnapshot(l)
+}
+
+// saveSnapshot replaces the feed's snapshot in one step: after a crash either the old or the new one is there.
+func (s *Set) saveSnapshot(l *Log) error {
+	old, d := s.saved[l.id], &onDisk{log: l, sum: xxhash.New()}
+	if old != nil {
+		old.room = 0 // after a failure, it is unknown which snapshot a journal would continue
 	}
-	var v stored
-	path := filepath.Join(s.dir, url.PathEscape(string(l.id))+snapshotSuffix)
-	err := replaceFile(s.opts.FS, path, func(w io.Writer) (err error) {
-		v, err = l.writeSnapshot(w)
+	err := replaceFile(s.opts.FS, s.path(l.id, snapshotSuffix), func(w io.Writer) (err error) {
+		d.stored, err = l.writeSnapshot(io.MultiWriter(w, d))
 		return err
 	})
+	if err == nil && old != nil && old.journal {
+		err = s.deleteJournal(l.id)
+	}
 	if err == nil {
 		err = s.deleteRemovalMark(l)
 	}
-	if err != nil {
-		return fmt.Errorf("save feed %s: %w", l.id, err)
+	if err == nil {
+		s.saved[l.id] = d
 	}
-	s.saved[l.id] = v
-	return nil
+	return err
 }
 
 // newSuffix is the extension of a file that is being written.
@@ -125,23 +148,28 @@ func (s *Set) Save(id ID) error {
 	if s.dir == "" {
 		return nil
 	}
-	return errors.Join(s.saveOne(id), s.opts.FS.SyncDir(s.dir))
+	_, err := s.saveOne(id, toSnapshot)
+	return errors.Join(err, s.opts.FS.SyncDir(s.dir))
 }
 
-func (s *Set) saveOne(id ID) error {
+// saveOne saves a feed, and reports whether it has a journal now.
+func (s *Set) saveOne(id ID, mode saveMode) (bool, error) {
 	s.saving <- struct{}{} // before the feed is looked up, because a feed that is removed meanwhile must not be written again
 	defer func() { <-s.saving }()
 	s.mu.RLock()
 	l, volatile := s.logs[id], s.volatile[id]
 	s.mu.RUnlock()
-	if l == nil || volatile {
-		return nil
+	if l == nil || volatile || l.Position().IsZero() {
+		return false, nil
 	}
-	return s.save(l)
+	if err := s.save(l, mode); err != nil {
+		return false, fmt.Errorf("save feed %s: %w", id, err)
+	}
+	return s.saved[id].journal, nil
 }
 
-// Run saves the snapshots of changed feeds until ctx is done, and then once more everything that isn't saved yet. It
-// logs a failed save and tries again. It returns the error of the last save.
+// Run saves the changes of feeds until ctx is done, and then leaves a complete snapshot of each feed. It logs a failed
+// save and tries again. It returns the error of the last save.
 func (s *Set) Run(ctx context.Context) error {
 	watch := s.watch(moved | labelled)
 	defer watch.Close()
@@ -156,19 +184,19 @@ func (s *Set) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			d.note(watch.Changed())
-			return d.saveAll()
+			return d.saveAll(toSnapshot)
 		case <-pause.C:
 		}
 		select {
 		case <-ctx.Done():
 			d.note(watch.Changed())
-			return d.saveAll()
+			return d.saveAll(toSnapshot)
 		case <-watch.C():
 		case <-d.retry():
 		}
 		began := time.Now()
 		d.note(watch.Changed())
-		if err := d.saveAll(); err != nil {
+		if err := d.saveAll(toJournal); err != nil {
 			s.opts.Log.Error("cannot save feeds: trying again", "error", err)
 		}
 		// Saving may take at most a twentieth of the time, even if the feeds are large.
@@ -178,7 +206,7 @@ func (s *Set) Run(ctx context.Context) error {
 
 type saver struct {
 	set   *Set
-	dirty map[ID]bool
+	dirty map[ID]bool // the feeds whose snapshots are behind
 }
 
 func (d *saver) note(ids []ID) {
@@ -187,14 +215,14 @@ func (d *saver) note(ids []ID) {
 	}
 }
 
-func (d *saver) saveAll() error {
+func (d *saver) saveAll(mode saveMode) error {
 	var errs []error
 	for id := range d.dirty {
-		if err := d.set.saveOne(id); err != nil {
+		if journal, err := d.set.saveOne(id, mode); err != nil {
 			errs = append(errs, err)
-			continue
+		} else if !journal {
+			delete(d.dirty, id)
 		}
-		delete(d.dirty, id)
 	}
 	return errors.Join(append(errs, d.set.opts.FS.SyncDir(d.set.dir))...)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 func open(t *testing.T, dir string, log *bytes.Buffer) *Set {
@@ -40,11 +43,14 @@ func saved(t *testing.T, dir string) *Log {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	l, err := readSnapshot(f, Options{})
-	if err != nil {
+	d := &onDisk{sum: xxhash.New()}
+	if d.log, err = readSnapshot(io.TeeReader(f, d), Options{}); err != nil {
 		t.Fatal(err)
 	}
-	return l
+	if journal, err := os.ReadFile(filepath.Join(dir, "c%2Fx.journal")); err == nil {
+		d.replay(journal)
+	}
+	return d.log
 }
 
 func TestSetStartsFromDiskWithAllOfIt(t *testing.T) {

@@ -9,6 +9,9 @@ import (
 // FS contains all disk operations of a Set, so that a simulation can replace the whole disk. The effect of a method
 // is visible to the next call as soon as the method returns. It survives a power cut only after Sync or SyncDir has
 // returned.
+//
+// An FS may also have the method Append(path string) (File, error), which opens an existing file for writing at its end.
+// Without it, each save writes a whole snapshot.
 type FS interface {
 	// MkdirAll creates a folder and its missing parents.
 	MkdirAll(dir string) error
@@ -24,6 +27,10 @@ type FS interface {
 	Remove(path string) error
 	// SyncDir makes the file names in a folder survive a power cut.
 	SyncDir(dir string) error
+}
+
+type appender interface {
+	Append(path string) (File, error)
 }
 
 // File is a file that is open for writing.
@@ -54,6 +61,8 @@ func (osFS) ReadDir(dir string) ([]string, error) {
 func (osFS) Create(path string) (File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 }
+
+func (osFS) Append(path string) (File, error) { return os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0) }
 
 func (osFS) SyncDir(dir string) error {
 	d, err := os.Open(dir)

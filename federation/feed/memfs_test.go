@@ -17,6 +17,8 @@ type memFS struct {
 	names map[string]*memFile // as programs see them
 	hard  map[string]*memFile // as they are after a power cut
 	full  bool
+	// written counts the bytes of all writes.
+	written int
 }
 
 type memFile struct {
@@ -72,6 +74,15 @@ func (m *memFS) Create(name string) (File, error) {
 	return m.names[name], nil
 }
 
+func (m *memFS) Append(name string) (File, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.names[name] == nil {
+		return nil, &fs.PathError{Op: "append", Path: name, Err: fs.ErrNotExist}
+	}
+	return m.names[name], nil
+}
+
 func (m *memFS) Rename(from, to string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,7 +116,12 @@ func (m *memFS) SyncDir(dir string) error {
 func (f *memFile) Write(b []byte) (int, error) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
+	if f.fs.full {
+		f.data = append(f.data, b[:len(b)/2]...)
+		return len(b) / 2, io.ErrShortWrite
+	}
 	f.data = append(f.data, b...)
+	f.fs.written += len(b)
 	return len(b), nil
 }
 

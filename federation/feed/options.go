@@ -20,7 +20,7 @@ type Options struct {
 	// Now returns the time since any fixed moment, on a monotonic clock. It is used to measure ages. Nil means the
 	// process's own clock.
 	Now func() time.Duration
-	// SaveInterval is the shortest time between two snapshots of one feed. 0 means five seconds. After a restart the
+	// SaveInterval is the shortest time between two saves of one feed. 0 means five seconds. After a restart the
 	// content may be that old. It is then marked as stale until the missing changes have arrived.
 	SaveInterval time.Duration
 	// MaxStaged is the approximate number of bytes that incomplete batches may use on one stream. 0 means 1 GiB. If a

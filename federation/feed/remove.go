@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"net/url"
-	"path/filepath"
 	"slices"
 )
 
@@ -132,19 +131,18 @@ const removedSuffix = ".removed"
 // persistRemoval makes a removal permanent: it writes the removal's mark, and then deletes the snapshot. The caller has
 // filled s.saving.
 func (s *Set) persistRemoval(id ID, ended Position) error {
-	base := filepath.Join(s.dir, url.PathEscape(string(id)))
 	if !ended.IsZero() {
-		err := replaceFile(s.opts.FS, base+removedSuffix, func(w io.Writer) error {
+		err := replaceFile(s.opts.FS, s.path(id, removedSuffix), func(w io.Writer) error {
 			return writeRemoval(w, id, ended)
 		})
 		if err := errors.Join(err, s.opts.FS.SyncDir(s.dir)); err != nil {
 			return err
 		}
 	}
-	if err := s.opts.FS.Remove(base + snapshotSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := s.opts.FS.Remove(s.path(id, snapshotSuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return s.opts.FS.SyncDir(s.dir)
+	return s.deleteJournal(id)
 }
 
 // deleteRemovalMark deletes the mark of a removal once there is a snapshot above it. The caller has filled s.saving.
@@ -156,7 +154,7 @@ func (s *Set) deleteRemovalMark(l *Log) error {
 	if !marked {
 		return nil
 	}
-	path := filepath.Join(s.dir, url.PathEscape(string(l.id))+removedSuffix)
+	path := s.path(l.id, removedSuffix)
 	if err := s.opts.FS.SyncDir(s.dir); err != nil {
 		return err
 	}

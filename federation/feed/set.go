@@ -23,7 +23,7 @@ type Set struct {
 	// sync.Mutex, because in simulated time (testing/synctest) the clock stands still while a goroutine waits for a
 	// mutex, and the disk would never finish.
 	saving chan struct{}
-	saved  map[ID]stored
+	saved  map[ID]*onDisk
 
 	// watchersMu is separate from mu, because watchers is read while a log's lock is held.
 	watchersMu sync.RWMutex
@@ -40,7 +40,7 @@ type watcher interface{ observe(*Log, event) }
 func OpenSet(dir string, o Options) (*Set, error) {
 	s := &Set{
 		dir: dir, opts: o.withDefaults(), logs: map[ID]*Log{}, removed: map[ID]Position{}, readers: map[ID]*Log{}, volatile: map[ID]bool{},
-		saving: make(chan struct{}, 1), saved: map[ID]stored{},
+		saving: make(chan struct{}, 1), saved: map[ID]*onDisk{},
 	}
 	if dir != "" {
 		if err := s.load(); err != nil {
