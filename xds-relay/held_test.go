@@ -34,9 +34,9 @@ func (h *held) Ready() error {
 	return nil
 }
 
-func newHeld(t *testing.T) *held { return newHeldIn(t, "") }
+func newHeld(t testing.TB) *held { return newHeldIn(t, "") }
 
-func newHeldIn(t *testing.T, dir string) *held {
+func newHeldIn(t testing.TB, dir string) *held {
 	t.Helper()
 	set, err := feed.OpenSet(dir, feed.Options{})
 	if err != nil {
@@ -50,7 +50,7 @@ func newHeldIn(t *testing.T, dir string) *held {
 	return h
 }
 
-func (h *held) write(t *testing.T, id feed.ID, records map[[2]string]string) *feed.Log {
+func (h *held) write(t testing.TB, id feed.ID, records map[[2]string]string) *feed.Log {
 	t.Helper()
 	var whole []feed.Change
 	for name, value := range records {
@@ -64,7 +64,7 @@ func (h *held) write(t *testing.T, id feed.ID, records map[[2]string]string) *fe
 }
 
 // orders writes a cluster's feed with one instance of orders.
-func (h *held) orders(t *testing.T, cluster string, port uint32) *feed.Log {
+func (h *held) orders(t testing.TB, cluster string, port uint32) *feed.Log {
 	t.Helper()
 	encode := func(m proto.Message) string {
 		value, err := model.Encode(m)
@@ -87,7 +87,7 @@ const users = `{"spec":{"shards":100,"key":{"header":"x-user-id","function":"Las
 	`"services":[{"name":"orders","reads":["/shop.Orders/*"]}]}}`
 
 // owned is the ownership map of users.
-func owned(t *testing.T, epoch uint64, state modelpb.RangeState) feed.Change {
+func owned(t testing.TB, epoch uint64, state modelpb.RangeState) feed.Change {
 	t.Helper()
 	value, err := model.Encode(&modelpb.Ownership{
 		Unitization: "users", Shards: 100, Epoch: epoch, Ranges: []*modelpb.OwnedRange{
@@ -100,7 +100,7 @@ func owned(t *testing.T, epoch uint64, state modelpb.RangeState) feed.Change {
 	return feed.Change{Kind: model.KindOwnership, Key: "users", Value: value}
 }
 
-func intentLog(t *testing.T, h *held) *feed.Log {
+func intentLog(t testing.TB, h *held) *feed.Log {
 	t.Helper()
 	l, ok := h.set.Get(feed.IntentID)
 	if !ok {

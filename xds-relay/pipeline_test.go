@@ -28,7 +28,7 @@ func run(t *testing.T, h *held) (*pipeline, *feed.Log) {
 }
 
 // runWith runs a pipeline in cluster hz-a-vm.
-func runWith(t *testing.T, cfg discovery.Config) *pipeline {
+func runWith(t testing.TB, cfg discovery.Config) *pipeline {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cfg.Cluster, cfg.Log = "hz-a-vm", log
@@ -91,7 +91,7 @@ func portsOf(t *testing.T, bodies ...*anypb.Any) string {
 	return strings.Join(tiers, "/")
 }
 
-func eventually(t *testing.T, want string, got func() string) {
+func eventually(t testing.TB, want string, got func() string) {
 	t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); got() != want; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/discovery"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/xds-relay/internal/sample"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
 )
@@ -70,7 +71,9 @@ type rendition struct {
 }
 
 func newRendition(c class, options feed.Options) (*rendition, error) {
-	renderer, err := render.New(c.view)
+	view := c.view
+	view.Samples, options.MaxValue = true, sample.MaxWhole
+	renderer, err := render.New(view)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // startServe starts an xDS server on loopback for the duration of a test, and connects to it.
-func startServe(t *testing.T, config serve.Config) (context.Context, *serve.Server, *grpc.ClientConn) {
+func startServe(t testing.TB, config serve.Config) (context.Context, *serve.Server, *grpc.ClientConn) {
 	t.Helper()
 	server, err := serve.New(config)
 	if err != nil {
@@ -39,7 +39,7 @@ func startServe(t *testing.T, config serve.Config) (context.Context, *serve.Serv
 	return ctx, server, dial(t, address)
 }
 
-func dial(t *testing.T, address string) *grpc.ClientConn {
+func dial(t testing.TB, address string) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

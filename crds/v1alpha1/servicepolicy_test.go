@@ -77,3 +77,14 @@ func TestAReviewNamesEachCalleeWithALongerTimeout(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestEndpointsPerCallerHasARangeAndExcludesAHash(t *testing.T) {
+	const path = "spec.endpointsPerCaller"
+	expect(t, ValidateServicePolicy(policyWith(t, "orders", "endpointsPerCaller: 99")), mistake{path, "99", "between 100 and 10000"})
+	expect(t, ValidateServicePolicy(policyWith(t, "orders", "endpointsPerCaller: 100, hashHeader: x-user-id")), mistake{path, "100", "remove one"})
+	p := policyWith(t, "orders", "endpointsPerCaller: 10000")
+	expect(t, ValidateServicePolicy(p))
+	if level, _ := LevelOf(p); level != 5 {
+		t.Errorf("got level %d, want 5", level)
+	}
+}

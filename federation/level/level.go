@@ -40,7 +40,7 @@
 //   - The feeds of clusters: the settings of Dubbo's providers.
 //   - TrafficShift.spec: checks[].maxMeanLatency.
 //   - The condition Served of Clusters and ServicePolicies.
-//   - ServicePolicy.spec: gateway.allowEscapedSlashes, gateway.allowUnderscores, and the timeout 0s in routes.
+//   - ServicePolicy.spec: endpointsPerCaller, gateway.allowEscapedSlashes, gateway.allowUnderscores, and the timeout 0s in routes.
 //   - Unitization.spec.key: the function CRC32, and form. Guards state the forms that they know.
 //   - A Switchover that ends while its cells have no ready instance is not Ready.
 //   - metadata.ownerReferences take effect when an owner is deleted.

@@ -41,6 +41,7 @@ func (r *rendering) renderBackends(v View) error {
 			near.Name, near.Clusters = r.service.Name+">"+name, slices.DeleteFunc(slices.Clone(s.Clusters), behindGateways)
 			s = &near
 		}
+		v := v.withSamples(s.Policy)
 		all, poolAssignments, err := renderPools(s, v)
 		if err != nil {
 			return err

@@ -52,7 +52,8 @@ func Gaps(policy *v1alpha1.ServicePolicySpec, units bool) []string {
 	add(ClassGateway.String(), ignores(inRoutes("mirror.service", func(r v1alpha1.Route) bool { return r.Mirror != nil && r.Mirror.Service != "" })))
 	add(ClassEnvoy.String()+" for Dubbo and TCP",
 		ignores(join(", ", unrouted...), when(limits.Calls > 0, "limits.calls"), when(limits.CallsPerSecond > 0, "limits.callsPerSecond")), evenly)
-	add(ClassMOSN.String(), ignores(join(", ", unrouted...), when(policy.Limits != nil, "limits")), evenly)
+	add(ClassMOSN.String(), ignores(join(", ", unrouted...), when(policy.Limits != nil, "limits"),
+		when(policy.EndpointsPerCaller > 0, "endpointsPerCaller")), evenly)
 	return append(all, accessGaps(policy)...)
 }
 

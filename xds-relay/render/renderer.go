@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/xds-relay/internal/sample"
 )
 
 // ErrRefused is wrapped by the errors of Renderer.Refused.
@@ -163,7 +164,7 @@ func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
 func (r *Renderer) check(name string, resources []Resource, err error) bool {
 	for _, res := range resources {
 		// One resource that is too large for the feed must not block the commit for the other services.
-		if len(res.Body) > feed.MaxValue {
+		if len(res.Body) > feed.MaxValue && sample.Read(res.Body) == nil {
 			err = fmt.Errorf("%s %q: %w: it may have %d bytes", res.Type[strings.LastIndexByte(res.Type, '.')+1:], res.Name, feed.ErrTooLarge, feed.MaxValue)
 		}
 	}

@@ -34,6 +34,7 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 		return rendering{}, err
 	}
 	s = v.withGamma(s).OverTCP()
+	v = v.withSamples(s.Policy)
 	v.tlsMark = v.markOf(s)
 	if v.Class == ClassGateway {
 		var refused string

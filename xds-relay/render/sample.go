@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// encodeEndpoints encodes an assignment. If that is too large, it keeps a sample of each locality, and says so in the result. The weights
+// encodeForAll encodes an assignment. If that is too large, it keeps a sample of each locality, and says so in the result. The weights
 // of localities stay. It changes the assignment.
-func (v View) encodeEndpoints(all *endpointv3.ClusterLoadAssignment) (Resource, error) {
+func (v View) encodeForAll(all *endpointv3.ClusterLoadAssignment) (Resource, error) {
 	resource, err := encode(TypeEndpoint, all.GetClusterName(), all)
 	if err != nil || len(resource.Body) <= maxBytes {
 		return resource, err
@@ -56,10 +56,18 @@ func sizeInLocality(endpoints []*endpointv3.LbEndpoint) int {
 // shuffle sorts endpoints by a hash of their address and of the view's place. So a change of one endpoint hardly changes a sample, and
 // callers in other places use other endpoints.
 func (v View) shuffle(endpoints []*endpointv3.LbEndpoint) {
-	hashes := make(map[*endpointv3.LbEndpoint]uint64, len(endpoints))
-	for _, e := range endpoints {
-		at := e.GetEndpoint().GetAddress().GetSocketAddress()
-		hashes[e] = xxhash.Sum64String(v.Center + " " + v.Cluster + " " + at.GetAddress() + " " + strconv.Itoa(int(at.GetPortValue())))
+	type hashed struct {
+		hash     uint64
+		endpoint *endpointv3.LbEndpoint
 	}
-	slices.SortFunc(endpoints, func(a, b *endpointv3.LbEndpoint) int { return cmp.Compare(hashes[a], hashes[b]) })
+	all, place := make([]hashed, len(endpoints)), fmt.Appendf(make([]byte, 0, 256), "%s %s ", v.Center, v.Cluster)
+	for i, e := range endpoints {
+		at := e.GetEndpoint().GetAddress().GetSocketAddress()
+		text := append(append(place, at.GetAddress()...), ' ')
+		all[i] = hashed{xxhash.Sum64(strconv.AppendUint(text, uint64(at.GetPortValue()), 10)), e}
+	}
+	slices.SortFunc(all, func(a, b hashed) int { return cmp.Compare(a.hash, b.hash) })
+	for i := range all {
+		endpoints[i] = all[i].endpoint
+	}
 }

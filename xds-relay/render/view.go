@@ -60,7 +60,13 @@ type View struct {
 	TrustDomain string
 	// Reports says that clusters ask for load reports (load.go).
 	Reports bool
+	// Samples says that package serve gives each data plane a sample of a large assignment (sampling.go). The feed must then take values
+	// of 32 MiB.
+	Samples bool
 
+	// perCaller is endpointsPerCaller of the service that is rendered, and hashed says that it has a hashHeader.
+	perCaller uint32
+	hashed    bool
 	// tlsMark ends the names of localities while a service with access rules is rendered.
 	tlsMark string
 	// gateway is the workload that may name another caller, while access rules are rendered. It may be empty.

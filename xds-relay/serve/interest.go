@@ -56,6 +56,9 @@ func (t *table) exchange(ib *inbox, url string, old *interest, names []string, w
 	if old != nil {
 		sh.leave(ib, old)
 	}
+	if url == EndpointType {
+		t.reseat(ib, set)
+	}
 	return set, created
 }
 

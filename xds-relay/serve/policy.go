@@ -257,7 +257,7 @@ func (t *table) contentFor(ib *inbox, id resourceID) *resource {
 	if res := ib.exceptions[id]; res != nil {
 		return res
 	}
-	return t.get(id.url, id.name)
+	return t.sampleFor(ib, t.get(id.url, id.name))
 }
 
 // update applies a change of what one stream gets of a policy.

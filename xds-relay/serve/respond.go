@@ -112,7 +112,7 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 			}
 			// The client needs the endpoints before it can use the cluster, so it gets the previous ones.
 			if last := s.table.shelf(sub.kind.url).last(name); last != nil {
-				res = last
+				res = s.table.sampleFor(s.inbox, last)
 			}
 		case s.early(sub, now, res), s.overtakes(sub, name):
 			continue
@@ -213,7 +213,7 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 // be modified.
 func (s *core) all(sub *subscription, sh *shelf) []*resource {
 	list := s.entries(sub, sh)
-	if len(s.inbox.exceptions) == 0 {
+	if len(s.inbox.exceptions) == 0 && sub.kind.url != EndpointType {
 		return list
 	}
 	list = slices.Clone(list)
@@ -223,7 +223,7 @@ func (s *core) all(sub *subscription, sh *shelf) []*resource {
 	return list
 }
 
-// entries is like all, without the stream's exceptions.
+// entries is like all, without the stream's exceptions and samples.
 func (s *core) entries(sub *subscription, sh *shelf) []*resource {
 	var list []*resource
 	if sub.wildcard {

@@ -28,6 +28,8 @@ type table struct {
 	forms    map[resourceID]*forms
 	policies map[policyID]*policy
 	trials   map[*policy]struct{}
+	// divisions contains the assignments of which each stream gets a sample, by name (samples.go).
+	divisions map[string]*division
 	// epochs says that resources have a since.
 	epochs bool
 	// sunk contains the sets that lost the resource with their highest since. It is empty between batches.
@@ -73,7 +75,7 @@ type entry struct {
 func newTable(v View, broken faults) *table {
 	t := &table{
 		shelves: make(map[string]*shelf), onDemand: v.OnDemand, absent: v.Absent, since: v.Since, epochs: v.Since != nil,
-		follows: v.Follows, derive: v.Derive,
+		follows: v.Follows, derive: v.Derive, divisions: map[string]*division{},
 		clusters: v.Clusters, sunk: make(map[*interest]struct{}), broken: broken,
 		bareOf: v.Bare, forms: map[resourceID]*forms{}, policies: map[policyID]*policy{}, trials: map[*policy]struct{}{},
 	}
@@ -173,8 +175,11 @@ func (t *table) put(r *feed.Record, now time.Time, woken []*inbox) []*inbox {
 	if !e.live && len(e.sets) == 0 {
 		delete(sh.entries, r.Key)
 	}
-	if r.Kind == RouteType {
+	switch r.Kind {
+	case RouteType:
 		woken = t.deriveAgain(r, now, woken)
+	case EndpointType:
+		t.divide(r.Key, e)
 	}
 	return woken
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/xds-relay/internal/sample"
 )
 
 // union is a view with the resources of another view and those of a Supplement. It shares their bytes, and exists while it has streams.
@@ -58,7 +59,7 @@ func (vs *views) join(ib *inbox, base *view, added *Supplement, broken faults) *
 	if u == nil {
 		both := base.View
 		both.Class += " with " + added.Name
-		both.Resources = feed.NewLog("union", feed.Filter{}, feed.Options{})
+		both.Resources = feed.NewLog("union", feed.Filter{}, feed.Options{MaxValue: sample.MaxWhole})
 		_, _ = both.Resources.Begin(1, nil) // can't fail on a new log
 		u = &union{
 			view: newView(both, broken), sources: from, views: vs, prefix: added.Prefix, stop: make(chan struct{}), streams: make(map[*inbox]struct{}),
