@@ -42,6 +42,16 @@ func (c *certificates) issue(role identity.Role, name string, organizations ...s
 	}, files)
 }
 
+// operator returns the TLS configuration of a user of the API.
+func (c *certificates) operator(name, group string) (*tls.Config, error) {
+	files, err := c.issue(identity.RoleOperator, name, group)
+	if err != nil {
+		return nil, err
+	}
+	_, client, err := configs(files)
+	return client, err
+}
+
 // configs are the TLS configurations of a certificate: as a server that demands the client's, and as a client.
 func configs(files identity.Files) (server, client *tls.Config, err error) {
 	contents, err := files.Read()

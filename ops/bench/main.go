@@ -24,7 +24,10 @@ import (
 type settings struct {
 	dir      string
 	etcd     string
+	etcdAPI  string
 	pentad   string
+	baseline string
+	tenants  int
 	run      *regexp.Regexp
 	systems  *regexp.Regexp
 	rounds   int
@@ -70,8 +73,11 @@ func parse(args []string) (*settings, error) {
 	flags.StringVar(&s.dir, "dir", ".bin", "the `folder` in which the clusters' folders are made; its disk is what is measured")
 	flags.StringVar(&s.etcd, "etcd", "", "an etcd `binary` to measure beside; empty: it is built from its module")
 	flags.StringVar(&s.pentad, "pentad", "", "a pentad `binary` to measure; empty: it is built from this tree")
+	flags.StringVar(&s.etcdAPI, "etcd-api", "", "a `binary` of the API over etcd; empty: it is built from its module")
+	flags.StringVar(&s.baseline, "baseline", "", "the pentad `binary` that runs without Tenants in the part tenants; empty: the measured one")
+	flags.IntVar(&s.tenants, "tenants", 1000, "how many Tenants the measured servers have")
 	systems := flags.String("systems", ".", "of the systems that take turns, only those that match this `pattern`, as in etcd Put|Intent")
-	only := flags.String("run", ".", "measure only what matches this `pattern`: writes, reads, forwarded, kills, wan")
+	only := flags.String("run", ".", "measure only what matches this `pattern`: writes, tenants, reads, forwarded, kills, wan")
 	flags.IntVar(&s.rounds, "rounds", 3, "how often the systems take turns")
 	flags.DurationVar(&s.turn, "turn", time.Second, "how long one turn lasts under each load")
 	nodes := flags.String("nodes", "3,5", "sizes of the clusters")
@@ -107,6 +113,9 @@ func parse(args []string) (*settings, error) {
 	if s.rounds < 1 || s.turn < 10*time.Millisecond || s.kills < 1 || s.wanKills < 1 {
 		errs = append(errs, errors.New("-rounds, -kills and -wan-kills must be at least 1, -turn at least 10ms"))
 	}
+	if s.tenants < 0 || s.tenants > mostTenants {
+		errs = append(errs, fmt.Errorf("-tenants: %d is not a number from 0 to %d", s.tenants, mostTenants))
+	}
 	if flags.NArg() > 0 {
 		errs = append(errs, fmt.Errorf("%q: takes no arguments", flags.Arg(0)))
 	}
@@ -119,11 +128,10 @@ func parse(args []string) (*settings, error) {
 // bench is one run.
 type bench struct {
 	*settings
-	home    string // of this run; goes with it
-	certs   *certificates
-	etcdAPI string // a binary
-	began   time.Time
-	aims    []*aim
+	home  string // of this run; goes with it
+	certs *certificates
+	began time.Time
+	aims  []*aim
 }
 
 func run(ctx context.Context, args []string) (err error) {
@@ -153,7 +161,7 @@ func run(ctx context.Context, args []string) (err error) {
 		name string
 		run  func(context.Context) error
 	}{
-		{"writes", b.writes}, {"reads", b.reads}, {"forwarded", b.forwarded}, {"kills", b.kill}, {"wan", b.wan},
+		{"writes", b.writes}, {"tenants", b.besideBaseline}, {"reads", b.reads}, {"forwarded", b.forwarded}, {"kills", b.kill}, {"wan", b.wan},
 	} {
 		if !s.run.MatchString(part.name) {
 			continue
@@ -171,10 +179,8 @@ func run(ctx context.Context, args []string) (err error) {
 
 // binaries builds what is measured.
 func (b *bench) binaries(ctx context.Context) error {
-	if !b.run.MatchString("writes") && !b.run.MatchString("reads") {
-		return nil
-	}
-	if b.etcd == "" {
+	writes := b.run.MatchString("writes")
+	if b.etcd == "" && (writes || b.run.MatchString("reads")) {
 		b.etcd = filepath.Join(b.dir, "etcd")
 		b.progress("building etcd from its module (the first time it is fetched, which takes a minute)")
 		if err := build(ctx, filepath.Join("ops", "bench", "etcd"), ".", b.etcd); err != nil {
@@ -182,15 +188,15 @@ func (b *bench) binaries(ctx context.Context) error {
 				"-etcd, or leave the comparison out with -run 'forwarded|kills|wan': %w", err)
 		}
 	}
-	if !b.run.MatchString("writes") {
-		return nil
-	}
-	if b.pentad == "" {
+	if b.pentad == "" && (writes || b.run.MatchString("tenants")) {
 		b.pentad = filepath.Join(b.home, "pentad")
 		b.progress("building pentad")
 		if err := build(ctx, ".", "pentad.dev/pentad/cmd/pentad", b.pentad); err != nil {
 			return fmt.Errorf("building pentad: %w", err)
 		}
+	}
+	if !writes || b.etcdAPI != "" {
+		return nil
 	}
 	b.etcdAPI = filepath.Join(b.dir, "etcd-api")
 	b.progress("building an API over etcd from its modules")

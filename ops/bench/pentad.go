@@ -26,6 +26,8 @@ import (
 type pentad struct {
 	system
 	api
+	// editor has the clients of a member of the group editors.
+	editor api
 }
 
 // mostClients is how many clients there are at most; each writes an object of its own.
@@ -90,7 +92,7 @@ func (s *pentad) connect(certs *certificates, addresses []string, nodes int) err
 	if err != nil {
 		return err
 	}
-	operator, err := certs.issue(identity.RoleOperator, "client", "pentad:admins")
+	admin, err := certs.operator("client", v1alpha1.AdminGroup)
 	if err != nil {
 		return err
 	}
@@ -98,7 +100,7 @@ func (s *pentad) connect(certs *certificates, addresses []string, nodes int) err
 	if err != nil {
 		return err
 	}
-	_, operators, err := configs(operator)
+	editor, err := certs.operator("editor", editors)
 	if err != nil {
 		return err
 	}
@@ -108,7 +110,7 @@ func (s *pentad) connect(certs *certificates, addresses []string, nodes int) err
 		if err := s.dial([]string{at[1]}, grpc.WithTransportCredentials(creds)); err != nil {
 			return err
 		}
-		if err := s.dialAPI(at[2], operators); err != nil {
+		if err := errors.Join(s.dialAPI(at[2], admin), s.editor.dialAPI(at[2], editor)); err != nil {
 			return err
 		}
 	}
@@ -197,5 +199,6 @@ func revision(resourceVersion string) (n uint64) {
 
 func (s *pentad) stop() {
 	s.hangUp()
+	s.editor.hangUp()
 	s.system.stop()
 }

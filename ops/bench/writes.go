@@ -143,14 +143,14 @@ func (b *bench) writesOf(ctx context.Context, nodes int) error {
 		return err
 	}
 	defer servers.stop()
-	for _, s := range []*system{etcd, log, &servers.system} {
+	for _, s := range []*system{etcd, log} {
 		if err := s.await(ctx); err != nil {
 			return err
 		}
 	}
 	largest := slices.Max(b.sizes)
 	b.progress("%d nodes run: making the objects", nodes)
-	if err := servers.seed(ctx, servers.leader, largest); err != nil {
+	if err := servers.prepare(ctx, largest, b.tenants); err != nil {
 		return err
 	}
 	over, err := etcd.startAPI(filepath.Join(home, "etcd"), b.etcdAPI, b.certs)
