@@ -18,9 +18,13 @@ func Warnings(object, old Object, lookup Lookup, services []string) (all []strin
 	case *Center:
 		var regions []string
 		for c := range lookup.Centers() {
-			if c.Name != o.Name {
-				regions = append(regions, c.Spec.Region)
+			if c.Name == o.Name {
+				continue
 			}
+			if c.Spec.Region == o.Spec.Region {
+				return all
+			}
+			regions = append(regions, c.Spec.Region)
 		}
 		all = append(all, mistyped("spec.region", o.Spec.Region, regions)...)
 	case *ServicePolicy:
@@ -87,9 +91,9 @@ func mistyped(path, name string, known []string) []string {
 
 // Alike returns the known names that differ from name by a letter or two, the most similar first.
 func Alike(name string, known []string) (alike []string) {
-	distances := map[string]int{}
+	distances, lower, most := map[string]int{}, strings.ToLower(name), min(2, len(name)/3)
 	for _, k := range known {
-		if d := distance(name, k); d <= 2 && d*3 <= len(name) {
+		if d := distance(lower, strings.ToLower(k), most); d <= most {
 			distances[k] = d
 		}
 	}
@@ -99,29 +103,20 @@ func Alike(name string, known []string) (alike []string) {
 }
 
 // distance returns how many letters must be added, removed, changed or swapped with their neighbor to turn a into b (the distance
-// of Damerau and Levenshtein). For names of very different length it returns a high number.
-func distance(a, b string) int {
-	if max(len(a), len(b))-min(len(a), len(b)) > 2 {
-		return len(a) + len(b)
+// of Damerau and Levenshtein). If that is more than most, it returns any number above most.
+func distance(a, b string, most int) int {
+	if max(len(a), len(b))-min(len(a), len(b)) > most {
+		return most + 1
 	}
-	a, b = strings.ToLower(a), strings.ToLower(b)
-	rows := [3][]int{make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)}
-	for j := range rows[1] {
-		rows[1][j] = j
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
 	}
-	for i := 1; i <= len(a); i++ {
-		before, last, now := rows[(i+2)%3], rows[i%3], rows[(i+1)%3]
-		now[0] = i
-		for j := 1; j <= len(b); j++ {
-			changed := last[j-1]
-			if a[i-1] != b[j-1] {
-				changed++
-			}
-			now[j] = min(last[j]+1, now[j-1]+1, changed)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				now[j] = min(now[j], before[j-2]+1)
-			}
-		}
+	if a == "" || b == "" || most == 0 {
+		return max(len(a), len(b))
 	}
-	return rows[(len(a)+1)%3][len(b)]
+	rest := min(distance(a[1:], b[1:], most-1), distance(a[1:], b, most-1), distance(a, b[1:], most-1))
+	if len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0] {
+		rest = min(rest, distance(a[2:], b[2:], most-1))
+	}
+	return 1 + rest
 }

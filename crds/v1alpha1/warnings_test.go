@@ -38,3 +38,13 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestAlikeFindsNamesWithinTwoEdits(t *testing.T) {
+	known := []string{"rodesr", "ordersxyz", "ord", "xrdxrx", "ders", "oxrderx", "odrers", "order", "borders", "Orders", ""}
+	if got, want := strings.Join(Alike("orders", known), " "), "Orders borders odrers order ders oxrderx rodesr"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := strings.Join(Alike("cart", []string{"ca", "carts", "cxrx"}), " "); got != "carts" {
+		t.Errorf("got %q, want only one edit for a short name", got)
+	}
+}

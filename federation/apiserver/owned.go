@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"mime"
 	"net/http"
@@ -31,7 +32,8 @@ func refuseOwned(codecs serializer.CodecFactory, next http.Handler) http.Handler
 		body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
 		r.Body = replayed{Reader: io.MultiReader(bytes.NewReader(body), r.Body), Closer: r.Body}
 		object := metav1.PartialObjectMetadata{}
-		if err == nil && len(body) <= maxBody && readsAsYAML(r) && yaml.Unmarshal(body, &object) == nil {
+		// The YAML parser reads JSON too, but takes many times as long.
+		if err == nil && len(body) <= maxBody && readsAsYAML(r) && (json.Unmarshal(body, &object) == nil || yaml.Unmarshal(body, &object) == nil) {
 			if errs := registry.ValidateOwnedAtCreate(&object); len(errs) > 0 {
 				kind := v1alpha1.GroupVersion.WithKind(object.Kind).GroupKind()
 				responsewriters.ErrorNegotiated(apierrors.NewInvalid(kind, object.Name, errs), codecs,

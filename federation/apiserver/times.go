@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -16,8 +18,11 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// timeFields finds the durations and times of Pentad's kinds in JSON and YAML, with their values.
-var timeFields = regexp.MustCompile(`\b(?:request|connect|duration|deadline|timeout|delay|interval|ejectFor|hold|warmUp|soak|coverAfter|maxMeanLatency)["']?[ \t]*:[ \t]*["']?([^"',}\s]*)`)
+// timeNames are the names of the durations and times of Pentad's kinds.
+var timeNames = strings.Fields("request connect duration deadline timeout delay interval ejectFor hold warmUp soak coverAfter maxMeanLatency")
+
+// timeFields finds these fields in JSON and YAML, with their values.
+var timeFields = regexp.MustCompile(`\b(?:` + strings.Join(timeNames, "|") + `)["']?[ \t]*:[ \t]*["']?([^"',}\s]*)`)
 
 // refuseInvalidTimes refuses invalid durations and times, with the field, the value and an example. The errors of the
 // library's decoders contain none of these, and differ from each other. It decodes a request a second time only if a
@@ -56,6 +61,9 @@ func refuseInvalidTimes(codecs serializer.CodecFactory, next http.Handler) http.
 // hasUnusualTimes reports whether a body has a field that may be a time, with a value that isn't one, or is written in
 // another way than it is stored.
 func hasUnusualTimes(body []byte) bool {
+	if !slices.ContainsFunc(timeNames, func(name string) bool { return bytes.Contains(body, []byte(name)) }) {
+		return false // much faster than the regular expression
+	}
 	for _, found := range timeFields.FindAllSubmatch(body, -1) {
 		if len(found[1]) > 0 && !v1alpha1.PlainTime(string(found[1])) {
 			return true

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -23,8 +24,16 @@ func setStatus(value []byte, status any) []byte {
 	return value
 }
 
-// splice replaces the value of a field in a JSON object, or appends the field.
+// splice replaces the value of a field in a JSON object, or appends the field. The object must be valid, and must not repeat the field.
 func splice(object []byte, name string, value []byte) ([]byte, error) {
+	// The field is usually the last one. It is, if exactly one value lies between its name and the object's closing brace.
+	label := `,"` + name + `":`
+	if at := bytes.LastIndex(object, []byte(label+"{")); at >= 0 {
+		start, end := at+len(label), bytes.LastIndexByte(object, '}')
+		if start < end && object[end-1] == '}' && json.Valid(object[start:end]) {
+			return slices.Concat(object[:start], value, object[end:]), nil
+		}
+	}
 	d := json.NewDecoder(bytes.NewReader(object))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {
 		return nil, errors.Join(err, errors.New("not a JSON object"))

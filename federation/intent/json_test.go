@@ -16,6 +16,11 @@ func TestSpliceTouchesOneField(t *testing.T) {
 		`{"a":{"status":1},"b":[2]}` + "\n":    `{"a":{"status":1},"b":[2],"status":7}` + "\n",
 		`{"a":1, "status" : {"x":"}"} ,"b":2}`: `{"a":1, "status" : 7 ,"b":2}`,
 		`{"st\u0061tus":null}`:                 `{"st\u0061tus":7}`,
+		`{"a":1,"status":{"b":"}"}}` + "\n":    `{"a":1,"status":7}` + "\n",
+		`{"a":1,"status":{} }`:                 `{"a":1,"status":7 }`,
+		`{"a":1,"status":{},"b":{}}`:           `{"a":1,"status":7,"b":{}}`,
+		`{"a":{"b":1,"status":{}}}`:            `{"a":{"b":1,"status":{}},"status":7}`,
+		`{"a":1,"status":{"b":1,"status":{}}}`: `{"a":1,"status":7}`,
 		`{"status":"<é>"}`:                     `{"status":7}`,
 	} {
 		got, err := splice([]byte(object), "status", []byte("7"))

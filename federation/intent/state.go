@@ -110,8 +110,7 @@ func referenceKey(object *Object) string {
 
 // scan calls fn for the objects of a kind, sorted by name, from start on, until fn returns false.
 func (o objects) scan(kind, start string, fn func(*Object) bool) {
-	prefix := kind + "\x00"
-	o.tree.from(key(kind, start), func(k string, object *Object) bool { return strings.HasPrefix(k, prefix) && fn(object) })
+	o.tree.walk(key(kind, start), func(_ []byte, object *Object) bool { return object.Kind == kind && fn(object) })
 }
 
 // Center implements v1alpha1.Lookup.

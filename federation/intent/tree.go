@@ -40,11 +40,16 @@ func (t tree[V]) without(key string) tree[V] {
 
 // from calls fn for all keys in order, from start on, until fn returns false.
 func (t tree[V]) from(start string, fn func(key string, value V) bool) {
+	t.walk(start, func(key []byte, value V) bool { return fn(string(key), value) })
+}
+
+// walk is like from, but doesn't copy the keys. fn must not change them.
+func (t tree[V]) walk(start string, fn func(key []byte, value V) bool) {
 	if t.radix == nil {
 		return
 	}
 	it := t.radix.Root().Iterator()
 	it.SeekLowerBound([]byte(start))
-	for key, value, ok := it.Next(); ok && fn(string(key), value); key, value, ok = it.Next() {
+	for key, value, ok := it.Next(); ok && fn(key, value); key, value, ok = it.Next() {
 	}
 }
