@@ -21,8 +21,8 @@ type (
 	reporter    = conditions.Reporter
 )
 
-// observations returns the conditions that clusters, stores and policies should have.
-func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable map[string]Unreachable) []observation {
+// observations returns the conditions that clusters and stores should have.
+func observations(lookup v1alpha1.Lookup, h Hearings, f failures) []observation {
 	var all []observation
 	for c := range lookup.Clusters() {
 		connected, known := h.connected(c.Name)
@@ -64,6 +64,11 @@ func observations(lookup v1alpha1.Lookup, h Hearings, f failures, unreachable ma
 		all = append(all, troubled(s, s.Status.Conditions, troubles, v1alpha1.ConditionMembersObey,
 			v1alpha1.ReasonDriverFailed, v1alpha1.ReasonAllObey, "the drivers of all members carry out their orders"))
 	}
+	return all
+}
+
+// reachability returns the condition Reachable of policies.
+func reachability(lookup v1alpha1.Lookup, unreachable map[string]Unreachable) (all []observation) {
 	for p := range lookup.Policies() {
 		o := troubled(p, p.Status.Conditions, nil, v1alpha1.ConditionReachable, "", v1alpha1.ReasonReachable,
 			"callers find healthy endpoints")

@@ -45,7 +45,7 @@ func TestAPolicyWithoutHealthyEndpointsIsReported(t *testing.T) {
 		implied     bool
 		want        string
 	}{{nil, true, "True HealthyEndpoints"}, {found, false, "False NoHealthyEndpoint"}} {
-		all := observations(declaredPolicy{policy: p}, Hearings{}, failures{}, c.unreachable)
+		all := reachability(declaredPolicy{policy: p}, c.unreachable)
 		if len(all) != 1 || all[0].Implied != c.implied || string(all[0].Condition.Status)+" "+all[0].Condition.Reason != c.want {
 			t.Errorf("observed %+v, want %s", all, c.want)
 		}
@@ -58,10 +58,6 @@ type declaredPolicy struct {
 	policy *v1alpha1.ServicePolicy
 }
 
-func (declaredPolicy) Clusters() iter.Seq[*v1alpha1.Cluster] {
-	return func(func(*v1alpha1.Cluster) bool) {}
-}
-func (declaredPolicy) Stores() iter.Seq[*v1alpha1.Store] { return func(func(*v1alpha1.Store) bool) {} }
 func (d declaredPolicy) Policies() iter.Seq[*v1alpha1.ServicePolicy] {
 	return func(yield func(*v1alpha1.ServicePolicy) bool) { yield(d.policy) }
 }

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/outage"
+	"pentad.dev/pentad/federation/survey"
 )
 
 const (
@@ -27,6 +28,7 @@ const (
 // it proposes conditions and measurements.
 func (l *leadership) watchClusters(ctx context.Context) {
 	tracker, reporter := &expiryTracker{}, &reporter{}
+	policies := policyObserver{planes: l.cfg.DataPlanes, reporter: reporter}
 	var said, measureFrom time.Time
 	ticker := time.NewTicker(hearingsInterval)
 	defer ticker.Stop()
@@ -51,14 +53,16 @@ func (l *leadership) watchClusters(ctx context.Context) {
 		}
 		l.propose(ctx, resyncs(view.Ownership(), evidence))
 		if view.Level() >= v1alpha1.ConditionsLevel {
-			observed := append(observations(view.Lookup(), hearings, l.failures(), l.cfg.Unreachable()), reviews(view.Lookup(), l.cfg.DataPlanes)...)
-			observed = append(observed, precheckObservations(evidence)...)
+			observed := append(observations(view.Lookup(), hearings, l.failures()), precheckObservations(evidence)...)
+			var serving *survey.Serving
 			if view.Level() >= v1alpha1.ServedLevel && l.cfg.Serving != nil {
-				observed = append(observed, servedObservations(view.Lookup(), l.cfg.Serving())...)
+				serving = new(l.cfg.Serving())
+				observed = append(observed, servedClusters(view.Lookup(), *serving)...)
 			}
 			if l.cfg.Gateways != nil {
 				observed = append(observed, gatewayObservations(view.Lookup(), l.cfg.Gateways)...)
 			}
+			observed = append(observed, policies.observe(now, view.Lookup(), l.cfg.Unreachable(), serving)...)
 			present := l.cfg.Machine.View().Lookup() // the servers took a while to answer
 			observed = append(outage.Observations(present, l.cfg.Outages(present)), observed...)
 			if due := reporter.Report(now, observed); len(due) > 0 {

@@ -10,11 +10,16 @@ import (
 	"pentad.dev/pentad/federation/survey"
 )
 
-// servedObservations returns the condition Served of clusters and policies.
-func servedObservations(lookup v1alpha1.Lookup, serving survey.Serving) (all []observation) {
+// servedClusters returns the condition Served of clusters.
+func servedClusters(lookup v1alpha1.Lookup, serving survey.Serving) (all []observation) {
 	for c := range lookup.Clusters() {
 		all = append(all, served(c, serving.In(c.Name), !slices.Contains(serving.Unreported, c.Name)))
 	}
+	return all
+}
+
+// servedPolicies returns the condition Served of policies.
+func servedPolicies(lookup v1alpha1.Lookup, serving survey.Serving) (all []observation) {
 	byService := serving.ByService()
 	for p := range lookup.Policies() {
 		all = append(all, served(p, byService[p.Spec.Service], serving.Relays > 0))

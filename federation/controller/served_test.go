@@ -46,7 +46,8 @@ func TestServedFollowsTheReportsOfRelays(t *testing.T) {
 		{nil, "NoRelayReports", "NoRelayReports", false},
 		{map[string][]load.Problem{"a/1": {{Reason: "Later", Message: "new"}}}, "PartlyServed: new", "FullyServed", true},
 	} {
-		all := servedObservations(declared, survey.NewServing(step.reports, declared))
+		serving := survey.NewServing(step.reports, declared)
+		all := append(servedClusters(declared, serving), servedPolicies(declared, serving)...)
 		for i, want := range []string{step.cluster, step.policy} {
 			c := all[i].Condition
 			if !strings.HasPrefix(c.Reason+": "+c.Message, want) || (c.Status == metav1.ConditionTrue) != (want == v1alpha1.ReasonFullyServed) {

@@ -70,8 +70,7 @@ func (r *Reporter) Report(now time.Time, observed []Observation) []*intentpb.Rep
 			written[limited] = last
 		}
 		shown := meta.FindStatusCondition(o.Shown, c.Type)
-		if shown == nil && o.Implied ||
-			shown != nil && shown.Status == c.Status && shown.Reason == c.Reason && shown.Message == c.Message {
+		if o.matches(shown) {
 			continue
 		}
 		if shown != nil && shown.LastTransitionTime.After(last) {
@@ -95,6 +94,23 @@ func (r *Reporter) Report(now time.Time, observed []Observation) []*intentpb.Rep
 	}
 	r.since, r.written = since, written
 	return due
+}
+
+// Needs reports whether an observation matters to Report: the object doesn't show it, or a recent write still delays the next one.
+func (r *Reporter) Needs(now time.Time, o Observation) bool {
+	limited := string(o.Object.GetUID())
+	if o.Urgent {
+		limited += "/" + o.Condition.Type
+	}
+	return !o.matches(meta.FindStatusCondition(o.Shown, o.Condition.Type)) || now.Sub(r.written[limited]) < conditionInterval
+}
+
+// matches reports whether an object's condition, which may be nil, says what was observed.
+func (o Observation) matches(shown *metav1.Condition) bool {
+	if shown == nil {
+		return o.Implied
+	}
+	return shown.Status == o.Condition.Status && shown.Reason == o.Condition.Reason && shown.Message == o.Condition.Message
 }
 
 // waits returns how long an observation must hold, and how long ago the last change must be.
