@@ -48,6 +48,8 @@ type Config struct {
 	// Services returns the names of the services that clusters export. A policy whose service differs from one of these
 	// by only a letter or two is stored with a warning. It may be nil.
 	Services func() []string
+	// Exported reports whether a cluster exports a service. If one does, Services isn't called. It may be nil.
+	Exported func(service string) bool
 	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
 	DataPlanes v1alpha1.DataPlanes
 	// Precheck stops approvals while a check of a store is red.

@@ -71,7 +71,7 @@ func New(cfg Config) (*Server, error) {
 	generic.ShutdownTimeout = shutdownTimeout
 	kinds, err := registry.New(registry.Config{
 		Scheme: scheme, Codecs: codecs, Backend: cfg.Backend, Permits: cfg.Permits, Services: cfg.Services, DataPlanes: cfg.DataPlanes,
-		Authorize: access{cfg.Backend}.authorizeWrite, Precheck: cfg.Precheck, Planted: cfg.planted,
+		Authorize: access{cfg.Backend}.authorizeWrite, Precheck: cfg.Precheck, Exported: cfg.Exported, Planted: cfg.planted,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)

@@ -42,6 +42,7 @@ func (s *Server) openAPI(b *backend) (err error) {
 		Name: s.config.Name, Listener: s.listeners["api"], Backend: b, Permits: s.config.permits(), Ready: s.ready,
 		Events:       s.events.Store,
 		Services:     s.exportedServices,
+		Exported:     func(service string) bool { return survey.IsExported(s.feeds, service) },
 		DataPlanes:   s.config.DataPlanes,
 		Precheck:     registry.Precheck{Red: s.redChecks, RedTargets: s.redTargets, Unready: s.unready, Warnings: s.targetWarnings, Ignored: s.recordIgnoredChecks},
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
@@ -52,9 +53,9 @@ func (s *Server) openAPI(b *backend) (err error) {
 	return err
 }
 
-// exportedServices returns the names of all services in the feeds of clusters, as far as this server knows.
+// exportedServices returns the names of the services in the last census, in any order.
 func (s *Core) exportedServices() []string {
-	names := map[string]bool{}
-	survey.Exported(s.feeds, "", names)
-	return slices.Sorted(maps.Keys(names))
+	s.outageWatch.mu.Lock()
+	defer s.outageWatch.mu.Unlock()
+	return slices.AppendSeq(make([]string, 0, len(s.outageWatch.services)), maps.Keys(s.outageWatch.services))
 }

@@ -58,6 +58,9 @@ func (l *serviceList) page(feeds *feed.Set, silent func(cluster string) bool, kn
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.follower == nil {
+		if q.after == "" && q.cluster == "" && !q.problems && !q.problemsFirst {
+			return q.firstPage(feeds, silent, known)
+		}
 		l.follower = survey.FollowAll(feeds, l.index.Touch)
 	}
 	l.asked, known.Catalog = time.Now(), l.follower.Update(silent)
@@ -99,8 +102,26 @@ func parseListQuery(values url.Values) (q listQuery, err error) {
 
 // wants reports whether the query selects a service.
 func (q listQuery) wants(s *answers.Summary) bool {
-	return strings.Contains(s.Name, q.name) && (q.namespace == "" || strings.HasSuffix(s.Name, "."+q.namespace)) &&
-		(q.cluster == "" || slices.Contains(s.Clusters, q.cluster)) && (!q.problems || len(s.Problems) > 0)
+	return q.wantsName(s.Name) && (q.cluster == "" || slices.Contains(s.Clusters, q.cluster)) && (!q.problems || len(s.Problems) > 0)
+}
+
+func (q listQuery) wantsName(name string) bool {
+	return strings.Contains(name, q.name) && (q.namespace == "" || strings.HasSuffix(name, "."+q.namespace))
+}
+
+// firstPage answers a query that selects and sorts by name alone. It decodes only the services on the page, and keeps nothing.
+func (q listQuery) firstPage(feeds *feed.Set, silent func(cluster string) bool, known whereis.Knowledge) answers.Services {
+	page := answers.Services{Services: []answers.Summary{}}
+	names := slices.DeleteFunc(serviceNames(feeds, known.Declared), func(name string) bool { return !q.wantsName(name) })
+	if len(names) > q.limit {
+		names, page.Continue = names[:q.limit], names[q.limit-1]
+	}
+	known.Catalog = survey.ReadNamed(feeds, known.Declared, silent, names...)
+	estate := whereis.New(known)
+	for _, name := range names {
+		page.Services = append(page.Services, estate.Summary(name))
+	}
+	return page
 }
 
 // ranks has the beginning of a service's position for each severity. The worst sorts first.

@@ -67,21 +67,6 @@ func BenchmarkServiceList(b *testing.B) {
 		}
 	}
 	encoded := func(value []byte, err error) []byte { ok(nil, err); return value }
-	export := func(cluster, service, version int) []feed.Change {
-		name := fmt.Sprintf("service-%d.shop", service)
-		slice := &modelpb.EndpointSlice{Service: name, PortNames: []string{"grpc"}}
-		for i := range 6 {
-			slice.Endpoints = append(slice.Endpoints, &modelpb.Endpoint{
-				Address: fmt.Sprintf("10.%d.%d.%d", service/250, service%250, 1+6*cluster+i), Ports: []uint32{uint32(9000 + version%1000)},
-				State: modelpb.EndpointState_ENDPOINT_STATE_READY, Weight: 1,
-			})
-		}
-		ports := []*modelpb.Port{{Name: "grpc", Number: 9000, Protocol: modelpb.Protocol_PROTOCOL_GRPC}}
-		return []feed.Change{
-			{Kind: model.KindService, Key: name, Value: encoded(model.Encode(&modelpb.Service{Name: name, Ports: ports}))},
-			{Kind: model.KindEndpointSlice, Key: name + "/0", Value: encoded(model.Encode(slice))},
-		}
-	}
 	feeds, err := feed.OpenSet("", feed.Options{})
 	ok(nil, err)
 	declared := placesOnly{centers: map[string]*v1alpha1.Center{}}
@@ -93,7 +78,7 @@ func BenchmarkServiceList(b *testing.B) {
 			feed.Change{Kind: v1alpha1.KindCenter, Key: name, Value: encoded(json.Marshal(declared.centers[name]))})
 		var records []feed.Change
 		for service := range services {
-			records = append(records, export(i, service, 0)...)
+			records = append(records, sixEndpoints(b, i, service, 0)...)
 		}
 		ok(feeds.Log(model.FeedID(name, "vm")).Begin(1, records))
 	}
@@ -117,8 +102,26 @@ func BenchmarkServiceList(b *testing.B) {
 	run("100-services-changed", func() {
 		version++
 		for service := range 100 {
-			ok(feeds.Log(model.FeedID("a", "vm")).Commit(export(0, service, version)...))
+			ok(feeds.Log(model.FeedID("a", "vm")).Commit(sixEndpoints(b, 0, service, version)...))
 		}
 	})
 	run("all-services-changed", func() { silent = !silent })
+}
+
+// sixEndpoints returns the records of one service in one cluster.
+func sixEndpoints(t testing.TB, cluster, service, version int) []feed.Change {
+	encoded := func(value []byte, err error) []byte { check(t, err); return value }
+	name := fmt.Sprintf("service-%d.shop", service)
+	slice := &modelpb.EndpointSlice{Service: name, PortNames: []string{"grpc"}}
+	for i := range 6 {
+		slice.Endpoints = append(slice.Endpoints, &modelpb.Endpoint{
+			Address: fmt.Sprintf("10.%d.%d.%d", service/250, service%250, 1+6*cluster+i), Ports: []uint32{uint32(9000 + version%1000)},
+			State: modelpb.EndpointState_ENDPOINT_STATE_READY, Weight: 1,
+		})
+	}
+	ports := []*modelpb.Port{{Name: "grpc", Number: 9000, Protocol: modelpb.Protocol_PROTOCOL_GRPC}}
+	return []feed.Change{
+		{Kind: model.KindService, Key: name, Value: encoded(model.Encode(&modelpb.Service{Name: name, Ports: ports}))},
+		{Kind: model.KindEndpointSlice, Key: name + "/0", Value: encoded(model.Encode(slice))},
+	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/internal/outage"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/federation/whereis"
@@ -116,7 +117,7 @@ func (s *servicePages) show(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	known := s.knowledge(declared)
-	known.Catalog = survey.Read(s.feeds, s.silent(), func(service string) bool { return service == name })
+	known.Catalog = survey.ReadNamed(s.feeds, declared, s.silent(), name)
 	found, ok := whereis.New(known).Service(name, page)
 	if !ok {
 		refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound, s.notFound(declared, name))
@@ -129,7 +130,7 @@ func (s *servicePages) show(w http.ResponseWriter, r *http.Request) {
 // notFound suggests other names, and says what this server does not know.
 func (s *servicePages) notFound(declared v1alpha1.Lookup, name string) string {
 	said := fmt.Sprintf("service %q: no cluster exports it, as far as server %s knows", name, s.config.Name)
-	if alike := whereis.Alike(name, s.serviceNames(declared)); len(alike) > 0 {
+	if alike := whereis.Alike(name, serviceNames(s.feeds, declared)); len(alike) > 0 {
 		said += "; did you mean " + strings.Join(alike, " or ") + "?"
 	}
 	if unknown := s.about(declared).Unknown; len(unknown) > 0 {
@@ -154,8 +155,9 @@ func (s *servicePages) about(declared v1alpha1.Lookup) answers.About {
 }
 
 // serviceNames returns the services that clusters export or objects name, sorted.
-func (s *servicePages) serviceNames(declared v1alpha1.Lookup) []string {
-	names := s.exportedBy("")
+func serviceNames(feeds *feed.Set, declared v1alpha1.Lookup) []string {
+	names := map[string]bool{}
+	survey.Exported(feeds, "", names)
 	policies, bound := whereis.Named(declared)
 	for _, named := range []map[string]string{policies, bound} {
 		for name := range named {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/controller"
+	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/internal/overview"
 )
@@ -37,6 +40,27 @@ type surveys struct {
 type surveyed struct {
 	unreachable []survey.Unreachable
 	drains      []DrainStatus
+	// revision and feeds are from just before the survey. While they stay the same, so does the result.
+	revision uint64
+	feeds    map[feed.ID]feedState
+}
+
+// feedState is what a survey depends on in one feed.
+type feedState struct {
+	position feed.Position
+	silent   bool
+}
+
+// feedStates returns the states of the feeds that a survey reads.
+func feedStates(feeds *feed.Set, silent func(cluster string) bool) map[feed.ID]feedState {
+	states := map[feed.ID]feedState{}
+	for _, id := range feeds.IDs() {
+		cluster, source, _ := model.SplitFeedID(id)
+		if log, ok := feeds.Get(id); ok && source != model.ReportsSource {
+			states[id] = feedState{log.Position(), silent(cluster)}
+		}
+	}
+	return states
 }
 
 // DrainStatus is a drained center, with what is left there.
@@ -44,7 +68,7 @@ type DrainStatus = overview.DrainStatus
 
 // get returns the last result if it is recent and has these drains. Otherwise it lets run make a new one, in the background. After giveUp,
 // which may be nil, it returns what is known so far.
-func (s *surveys) get(drains []DrainStatus, run func() surveyed, giveUp <-chan time.Time) surveyed {
+func (s *surveys) get(drains []DrainStatus, run func(last surveyed) surveyed, giveUp <-chan time.Time) surveyed {
 	for late := false; ; {
 		s.mu.Lock()
 		last, expired := s.last, time.Since(s.until)
@@ -70,14 +94,15 @@ func (s *surveys) get(drains []DrainStatus, run func() surveyed, giveUp <-chan t
 }
 
 // start calls run, unless a survey is running. The channel is closed at that survey's end.
-func (s *surveys) start(run func() surveyed) <-chan struct{} {
+func (s *surveys) start(run func(last surveyed) surveyed) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running == nil {
 		s.running = make(chan struct{})
+		last := s.last
 		go func() {
 			began := time.Now()
-			found := run()
+			found := run(last)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			close(s.running)
@@ -89,7 +114,8 @@ func (s *surveys) start(run func() surveyed) <-chan struct{} {
 
 // surveyed returns a recent survey of the estate as this server hears it. Without policies and drained centers, there is nothing to survey.
 func (s *Core) surveyed(giveUp <-chan time.Time) surveyed {
-	declared := s.machine.View().Lookup()
+	view := s.machine.View()
+	declared := view.Lookup()
 	var drained []string
 	var drains []DrainStatus
 	for c := range declared.Centers() {
@@ -105,9 +131,14 @@ func (s *Core) surveyed(giveUp <-chan time.Time) surveyed {
 	if !policies && len(drained) == 0 {
 		return surveyed{}
 	}
-	return s.surveys.get(drains, func() surveyed {
-		seen := s.look(declared, drained)
-		found := surveyed{seen.Unreachable(), slices.Clone(drains)}
+	return s.surveys.get(drains, func(last surveyed) surveyed {
+		silent := s.silent()
+		feeds := feedStates(s.feeds, silent)
+		if last.revision == view.Revision() && maps.Equal(last.feeds, feeds) {
+			return last
+		}
+		seen := survey.New(s.feeds, declared, silent, drained)
+		found := surveyed{seen.Unreachable(), slices.Clone(drains), view.Revision(), feeds}
 		for i, center := range drained {
 			found.drains[i].Left = seen.Left([]string{center})
 		}

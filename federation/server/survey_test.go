@@ -17,7 +17,7 @@ func TestASlowSurveyDoesNotHoldUpTheStatus(t *testing.T) {
 		var s surveys
 		var runs atomic.Int32
 		left := func(giveUp <-chan time.Time) survey.Left {
-			return s.get([]DrainStatus{{Center: "hz-a"}}, func() surveyed {
+			return s.get([]DrainStatus{{Center: "hz-a"}}, func(surveyed) surveyed {
 				time.Sleep(takes)
 				return surveyed{drains: []DrainStatus{{Center: "hz-a", Left: survey.Left{Moved: int(runs.Add(1))}}}}
 			}, giveUp).drains[0].Left

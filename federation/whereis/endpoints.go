@@ -151,7 +151,12 @@ func unite(all []*endpoint) []*endpoint {
 		a.at.rank, b.at.rank = 0, 0
 		return a.at.compare(b.at)
 	}
-	slices.SortFunc(sorted, func(a, b ordered) int { return cmp.Or(place(a, b), cmp.Compare(worse(b.state), worse(a.state))) })
+	slices.SortFunc(sorted, func(a, b ordered) int {
+		if order := place(a, b); order != 0 {
+			return order
+		}
+		return cmp.Compare(worse(b.state), worse(a.state))
+	})
 	sorted = slices.CompactFunc(sorted, func(a, b ordered) bool { return place(a, b) == 0 })
 	slices.SortStableFunc(sorted, func(a, b ordered) int { return cmp.Compare(a.at.rank, b.at.rank) })
 	all = all[:0]

@@ -46,3 +46,25 @@ func (r references) policyWarnings(object, old v1alpha1.Object) []string {
 	}
 	return slices.DeleteFunc(notes(policy), func(note string) bool { return slices.Contains(known, note) })
 }
+
+// suggestions returns the services of which a name may be a misspelling.
+func (c Config) suggestions(name string) []string {
+	if c.Services == nil || c.Exported != nil && c.Exported(name) {
+		return nil
+	}
+	return c.Services()
+}
+
+// rendersAlone reports whether object is a policy whose routes depend on no other object.
+func rendersAlone(object v1alpha1.Object, declared v1alpha1.Lookup) bool {
+	policy, ok := object.(*v1alpha1.ServicePolicy)
+	if !ok || policy.Spec.Gateway != nil {
+		return false
+	}
+	for u := range declared.Unitizations() {
+		if slices.ContainsFunc(u.Spec.Services, func(b v1alpha1.ServiceBinding) bool { return b.Name == policy.Spec.Service }) {
+			return false
+		}
+	}
+	return true
+}

@@ -39,6 +39,8 @@ type Config struct {
 	Permits PermitBound
 	// Services returns the names of the services that clusters export, as far as this server knows. It may be nil.
 	Services func() []string
+	// Exported reports whether a cluster exports a service. If one does, Services isn't called. It may be nil.
+	Exported func(service string) bool
 	// DataPlanes refuses the policies that data planes would reject, and warns of what they can't do.
 	DataPlanes v1alpha1.DataPlanes
 	// Precheck stops approvals while a check of a store is red.
@@ -129,7 +131,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		Prefix:   "/" + v1alpha1.GroupName + "/" + names.Plural + "/",
 		Resource: v1alpha1.GroupVersion.WithResource(names.Plural),
 	}
-	refs := references{intent: state, permits: cfg.Permits, services: cfg.Services, planes: cfg.DataPlanes, precheck: cfg.Precheck, planted: cfg.Planted}
+	refs := references{intent: state, permits: cfg.Permits, services: cfg.suggestions, planes: cfg.DataPlanes, precheck: cfg.Precheck, planted: cfg.Planted}
 	s := strategy{ObjectTyper: cfg.Scheme, NameGenerator: storagenames.SimpleNameGenerator, refs: refs}
 	attrs := func(obj runtime.Object) (labels.Set, fields.Set, error) {
 		object, ok := obj.(v1alpha1.Object)
@@ -166,7 +168,7 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 type references struct {
 	intent   storage.Intent
 	permits  PermitBound
-	services func() []string
+	services func(name string) []string
 	planes   v1alpha1.DataPlanes
 	precheck Precheck
 	planted  Planted
@@ -210,8 +212,8 @@ func (r references) refusals(object, old v1alpha1.Object) field.ErrorList {
 // warnings returns the warnings for an object that is stored nevertheless.
 func (r references) warnings(ctx context.Context, object, old v1alpha1.Object) []string {
 	var services []string
-	if _, names := object.(*v1alpha1.ServicePolicy); names && old == nil && r.services != nil { // the service never changes
-		services = r.services()
+	if policy, ok := object.(*v1alpha1.ServicePolicy); ok && old == nil { // the service never changes
+		services = r.services(policy.Spec.Service)
 	}
 	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old),
 		applicationWarnings(r.lookup(), object))

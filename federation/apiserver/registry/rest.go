@@ -165,7 +165,11 @@ func (r *mainREST) admitUpdate(ctx context.Context, object, old v1alpha1.Object,
 // may be missing only because the replica is behind. If they are still missing afterwards, the strategy refuses the
 // object.
 func (r *mainREST) catchUpBeforeRefusal(ctx context.Context, object, old v1alpha1.Object) error {
-	if len(r.refs.refusals(object, old)) == 0 {
+	refs := r.refs
+	if rendersAlone(object, refs.lookup()) {
+		refs.planes = v1alpha1.DataPlanes{} // rendering is costly, so only the strategy does it
+	}
+	if len(refs.refusals(object, old)) == 0 {
 		return nil
 	}
 	return r.refs.catchUp(ctx)
