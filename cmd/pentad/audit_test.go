@@ -45,6 +45,20 @@ func TestTheAuditTrailNamesPeopleAndHasNoSecrets(t *testing.T) {
 	exits(exitFailed, "pentad audit verify --offline --copy short --head "+head, "missing: no source has record 6")
 	exits(exitUnknown, "pentad audit verify --offline", "no source has a record")
 	d.hasNoSecret(d.read("copy"))
+
+	d.write("run.yaml", `---
+{apiVersion: pentad.dev/v1alpha1, kind: Center, metadata: {name: a}, spec: {region: a}}
+---
+{apiVersion: pentad.dev/v1alpha1, kind: RecoveryPlan, metadata: {name: a}, spec: {evacuate: {center: a}, stages: [{steps: [{name: ask, approval: {}}]}]}}
+---
+{apiVersion: pentad.dev/v1alpha1, kind: Recovery, metadata: {name: out}, spec: {plan: a, mode: Planned}}`)
+	exits(0, "kubectl create -f run.yaml", "out created")
+	head = exits(0, "pentad recovery report out -o json", "9:[0-9a-f]{64}")
+	exits(0, "pentad audit verify --head "+head, "up to record 9, the chain matches")
+	exits(0, "pentad recovery report out", "wrote out.html")
+	if !strings.Contains(d.read("out.html"), "verify --head "+head) {
+		t.Errorf("the report lacks the head %s", head)
+	}
 }
 
 func (d *signOnDesk) hasNoSecret(text string) {

@@ -47,7 +47,8 @@ A plan's standing approval still needs two people. See docs/guides/access/change
 	return cmd
 }
 
-// writeChangeControl names the active freezes, the broken glasses, and the approvals that wait for a second person.
+// writeChangeControl names the active freezes, the broken glasses, the rules that are not in force, and the approvals
+// that wait for a second person.
 func writeChangeControl(out io.Writer, pages []page) {
 	knows := bestInformed(pages)
 	if knows == nil {
@@ -62,6 +63,9 @@ func writeChangeControl(out io.Writer, pages []page) {
 			ends = "ended at"
 		}
 		plain.Line(out, "BREAK-GLASS by %s %s %s: %s", g.User, ends, plain.Date(g.Until.Time), g.Reason)
+	}
+	for _, problem := range knows.Changes.Problems() {
+		plain.Line(out, "%s", problem)
 	}
 	for _, first := range knows.Changes.Waiting {
 		plain.Line(out, "%s", first)

@@ -123,14 +123,24 @@ func startEstate(t testing.TB, description string) *estate {
 
 func (e *estate) path(name string) string { return filepath.Join(e.data, name) }
 
-// pentad runs a command in the directory that has the estate's data, as a user of `make dev` does.
-func (e *estate) pentad(args string) {
+// pentad runs a command in the directory that has the estate's data, as a user of `make dev` does. It returns the output.
+func (e *estate) pentad(args string) string {
 	e.Helper()
 	cmd := exec.CommandContext(e.Context(), fileOf(e, "PENTAD_BINARY"), strings.Fields(args)...)
 	cmd.Dir, cmd.Env = filepath.Dir(e.data), append(os.Environ(), "KUBECONFIG="+e.path("kubeconfig"))
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		e.Fatalf("pentad %s: %v\n%s", args, err, out)
 	}
+	return string(out)
+}
+
+// addOperator issues a certificate, and returns the path of its kubeconfig.
+func (e *estate) addOperator(name, group string) string {
+	servers := fmt.Sprintf("servers: [{name: hz-a, api: %q}]", e.listeners()["api"])
+	must(e, os.WriteFile(e.path("certificates/servers.yaml"), []byte(servers), 0o600))
+	e.pentad("certs issue operator " + name + " --group " + group + " --valid 1d --dir data/certificates --out-dir data/" + name)
+	return e.path(name + "/kubeconfig")
 }
 
 // apply declares an object. It repeats the call, unless the API refuses the object.

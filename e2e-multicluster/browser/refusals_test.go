@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 
@@ -69,10 +68,7 @@ func TestStrangersAndViewersAreRefused(t *testing.T) {
 	p.wantStatus(http.StatusForbidden, chromedp.Navigate(strings.Replace(p.home, "127.0.0.1", "rebound.test", 1)+"/"))
 	p.see("body", "only at a loopback address")
 
-	servers := fmt.Sprintf("servers: [{name: hz-a, api: %q}]", e.listeners()["api"])
-	must(t, os.WriteFile(e.path("certificates/servers.yaml"), []byte(servers), 0o600))
-	e.pentad("certs issue operator wall --group pentad:viewers --valid 1d --dir data/certificates --out-dir data/wall")
-	link, _ := serve(t, "console", "--kubeconfig", e.path("wall/kubeconfig"))
+	link, _ := serve(t, "console", "--kubeconfig", e.addOperator("wall", "pentad:viewers"))
 	viewer := openBrowser(t, link)
 	for _, path := range append(viewer.screens(), "/applications/shop") {
 		viewer.open(path)

@@ -28,6 +28,14 @@ func (v View) ControlWrite(actor *intentpb.Actor, object, old v1alpha1.Object, a
 	return v.control(actor.GetUser(), actor.GetGroups(), at).Write(object, old)
 }
 
+// ControlDecision returns why change control refuses a decision about an object. It doesn't apply the rules of the object's kind.
+func (v View) ControlDecision(actor *intentpb.Actor, object v1alpha1.Object, action string, body runtime.Object, at time.Time) field.ErrorList {
+	if action == v1alpha1.EstateBreakGlass {
+		return nil
+	}
+	return v.control(actor.GetUser(), actor.GetGroups(), at).Decide(object, action, body).Refused
+}
+
 func (e *entry) controlWrite(object, prev *Object) field.ErrorList {
 	return e.view().ControlWrite(e.actor, object.Declared(), prev.Declared(), e.at)
 }
@@ -75,13 +83,34 @@ func (e *entry) approvalsOf(o *v1alpha1.Switchover) []v1alpha1.Approval {
 // breakGlass begins or ends the actor's break-glass.
 func (e *entry) breakGlass(estate *Object, body *v1alpha1.BreakGlassRequest) Result {
 	all, errs := e.view().control(e.actor.GetUser(), e.actor.GetGroups(), e.at).BreakGlass(body)
-	next := copied(estate)
-	next.decoded.(*v1alpha1.Estate).Status.BreakGlass = all
-	next = e.written(next)
-	e.statusUpdates = append(e.statusUpdates, next)
+	next := e.setGlasses(estate, all)
 	result := e.finish(append(errs, e.validateSizes(e.statusUpdates)...), nil, nil)
 	if result.OK {
 		result.Current = next
 	}
 	return result
+}
+
+func (e *entry) setGlasses(estate *Object, all []v1alpha1.BrokenGlass) *Object {
+	next := copied(estate)
+	next.decoded.(*v1alpha1.Estate).Status.BreakGlass = all
+	next = e.written(next)
+	e.statusUpdates = append(e.statusUpdates, next)
+	return next
+}
+
+// withdrawUser drops the first approvals of a revoked user. It also ends their break-glass, which may keep a rollout going in a freeze.
+func (e *entry) withdrawUser(user string) {
+	view := e.view()
+	for object, verdict := range changecontrol.Withdraw(view.Lookup(), user) {
+		stored, _ := e.state.get(v1alpha1.KindOf(object), object.GetName())
+		next := copied(stored)
+		verdict.Record(next.decoded)
+		e.statusUpdates = append(e.statusUpdates, e.written(next))
+	}
+	if changecontrol.Glass(view.Lookup(), user, e.at) != nil {
+		estate, _ := e.state.get(v1alpha1.KindEstate, v1alpha1.EstateName)
+		all, _ := view.control(user, nil, e.at).BreakGlass(&v1alpha1.BreakGlassRequest{End: true}) // an end is never refused
+		e.setGlasses(estate, all)
+	}
 }

@@ -265,6 +265,9 @@ func (e *entry) setRevocation(r *intentpb.SetRevocation) field.ErrorList {
 		return i.GetIdentity() == r.GetIdentity() || clusterOf(i.GetIdentity()) == r.GetIdentity()
 	})
 	e.state.identities.invitations = left
+	if user, ok := strings.CutPrefix(r.GetIdentity(), "operator/"); ok {
+		e.withdrawUser(user)
+	}
 	return nil
 }
 

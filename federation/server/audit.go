@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"gopkg.in/natefinch/lumberjack.v2"
@@ -70,10 +71,31 @@ func (a Audit) open(dataDir string) (io.WriteCloser, error) {
 	case !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT):
 		return nil, process.Usagef("audit log: %w", err)
 	}
-	return &lumberjack.Logger{
+	return &auditLog{WriteCloser: &lumberjack.Logger{
 		Filename: path, MaxSize: orDefault(a.MaxMegabytes, defaultAuditMegabytes), MaxBackups: orDefault(a.KeepFiles, defaultAuditFiles),
 		MaxAge: orDefault(a.KeepDays, 0),
-	}, nil
+	}, path: path}, nil
+}
+
+// auditLog opens its file again after somebody has deleted or replaced it. Otherwise events would go to a file that nobody can read.
+type auditLog struct {
+	// WriteCloser opens the file at the first write after Close.
+	io.WriteCloser
+	path string
+
+	mu   sync.Mutex
+	seen os.FileInfo
+}
+
+// Write implements io.Writer.
+func (l *auditLog) Write(event []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now, err := os.Stat(l.path); err != nil || !os.SameFile(now, l.seen) {
+		l.seen = now
+		_ = l.Close() // an error of the old file must not cost this event
+	}
+	return l.WriteCloser.Write(event)
 }
 
 func orDefault(value *int, otherwise int) int {

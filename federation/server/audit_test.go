@@ -53,3 +53,24 @@ func TestAnAuditLogThatIsNoFileIsRefused(t *testing.T) {
 		t.Errorf("%v, %v", log, err)
 	}
 }
+
+func TestADeletedOrReplacedAuditLogIsOpenedAgain(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), auditFile)
+	log, err := Audit{}.open(filepath.Dir(path))
+	check(t, err)
+	defer log.Close()
+	writes := func(want string) {
+		_, err := log.Write([]byte(want))
+		check(t, err)
+		if got, err := os.ReadFile(path); string(got) != want {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+	}
+	writes("first")
+	check(t, os.Rename(path, path+".1"))
+	check(t, os.WriteFile(path, nil, 0o600))
+	writes("replaced")
+	check(t, os.Remove(path))
+	writes("deleted")
+}

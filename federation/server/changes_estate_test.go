@@ -49,6 +49,13 @@ func (e *tenantEstate) changes() changecontrol.Summary {
 	return e.servers[e.at].status().Changes
 }
 
+func asDryRun(line string) string {
+	if strings.Contains(line, "?") {
+		return line + "&dryRun=All"
+	}
+	return line + "?dryRun=All"
+}
+
 // waits checks that an accepted decision has only added a first approval.
 func (r reply) waits() {
 	r.t.Helper()
@@ -77,6 +84,7 @@ func TestOnePersonCannotApproveTwice(t *testing.T) {
 		for _, e.at = range []int{leader, (leader + 1) % 3} {
 			e.do(e.person("alice", asAdmin), line, plan).is(unprocessable, "one person counts once")
 			e.do(alice, line, plan, "Impersonate-User", "bob", "Impersonate-Group", asAdmin).is(unprocessable, "one person counts once")
+			e.do(alice, "PATCH "+path+"/status", `{"status":{"approvals":null}}`).is(unprocessable, "only Pentad writes status")
 			e.do(alice, "PATCH "+path, `{"status":{"approvals":null,"approvedBy":"bob"}}`)
 			if got := e.changes().Waiting; len(got) != 1 || got[0].By != "alice" || got[0].Command() != "pentad "+command {
 				t.Errorf("got %v, want alice's approval, and the command %q", got, command)
@@ -178,6 +186,7 @@ func TestLoweringTheRulesNeedsBreakGlass(t *testing.T) {
 		e.settle()
 		for _, way := range append(ways, [2]string{"DELETE estates/estate", ""}) {
 			e.do(asAdmin, way[0], way[1]).is(unprocessable, "pentad break-glass")
+			e.do(asAdmin, asDryRun(way[0]), way[1]).is(unprocessable, "pentad break-glass")
 		}
 	}
 	e.do(asAdmin, breakTheGlass, "reason: INC-42").ok()
@@ -196,8 +205,10 @@ func TestAFreezeRefusesChangesButNoWayOut(t *testing.T) {
 		e.do(asAdmin, "POST "+path+"/approve", e.planOf(path)).ok()
 	}
 	e.apply(asAdmin, "ChangeFreeze", "sale", saleFreeze).ok()
+	e.apply(asAdmin, "ChangeFreeze", "earlier", strings.Replace(saleFreeze, "2099", "2098", 1)).ok() // refusals name the later end
 	e.apply(asAdmin, "Recovery", "drill", "plan: shop, mode: Drill").ok()
 	for _, e.at = range []int{e.leader(), (e.leader() + 1) % 3} {
+		e.settle()
 		for _, way := range [][2]string{
 			{"POST servicepolicies", manifestOf("ServicePolicy", "new", "service: new.shop")},
 			{"PATCH servicepolicies/shop", `{"spec":{"capacity":{"callsPerInstance":5}}}`},
@@ -212,6 +223,7 @@ func TestAFreezeRefusesChangesButNoWayOut(t *testing.T) {
 			{"POST recoveryplans/shop/approve", e.planOf("recoveryplans/shop")},
 		} {
 			e.do(asAdmin, way[0], way[1]).is(unprocessable, "change freeze sale holds production until 2099-01-01T00:00:00Z (the sale)")
+			e.do(asAdmin, asDryRun(way[0]), way[1]).is(unprocessable, "change freeze sale")
 		}
 	}
 	for kind := range teamSpecs {
@@ -219,6 +231,10 @@ func TestAFreezeRefusesChangesButNoWayOut(t *testing.T) {
 	}
 	for _, way := range [][2]string{
 		{"POST servicepolicies", manifestOf("ServicePolicy", "lab", "service: web.lab")},
+		{asDryRun(breakTheGlass), "reason: INC-42"},
+		{asDryRun("DELETE switchovers/shop"), ""},
+		{asDryRun("POST recoveries/shop/approve"), e.planOf("recoveries/shop")},
+		{asDryRun("POST switchovers/bank/abort"), "{}"},
 		{"POST switchovers/bank/abort", "{}"},
 		{"POST trafficshifts/bank/rollback", "{}"},
 		{"POST trafficshifts/bank/end", "{}"},

@@ -70,6 +70,7 @@ var (
 
 	gaugeGlass   = number("server_break_glass", "1 for each user who has broken the glass in the last hour, also after an early end.", "user")
 	gaugeFreezes = number("server_change_freezes", "1 for each active ChangeFreeze.", "freeze")
+	gaugeUnarmed = number("server_recovery_plans_unarmed", "1 for each RecoveryPlan with a drill or a trigger, but no standing approval.", "plan")
 
 	gaugeStoreChecks = number("server_store_checks", "Checks of a store with keepers, by light.", "store", "light")
 	gaugeStoreLag    = number("server_store_lag_seconds", "The age of the oldest write that a standby lacks; only while it is up.", "store", "member")
@@ -85,7 +86,7 @@ func (n *statusMetrics) Describe(out chan<- *prometheus.Desc) {
 		gaugeFeedsStale, gaugeFeedsAge, gaugeClusters, gaugeUndeclared, gaugeFailures, gaugeRefused, gaugeReachable, gaugeDrained,
 		gaugeShifts, gaugeObjects, gaugeStalled, gaugeHeldBack, gaugeDiffer, gaugeReconciles, gaugeBackup, gaugeExpiry,
 		gaugeOutages, gaugeStoreChecks, gaugeStoreLag, gaugeStoreCare, gaugeStorePause, gaugeStoreLost, gaugePlans, gaugeRecoveries,
-		gaugeGlass, gaugeFreezes,
+		gaugeGlass, gaugeFreezes, gaugeUnarmed,
 	} {
 		out <- d
 	}
@@ -131,6 +132,9 @@ func (n *statusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, g := range s.Changes.BreakGlass {
 		gauge(gaugeGlass, 1, g.User)
+	}
+	for _, plan := range s.Changes.Unarmed {
+		gauge(gaugeUnarmed, 1, plan)
 	}
 	for _, f := range s.Changes.Freezes {
 		gauge(gaugeFreezes, 1, f.Name)

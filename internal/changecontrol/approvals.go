@@ -2,6 +2,7 @@ package changecontrol
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -166,8 +167,41 @@ func repeatedBy(object v1alpha1.Object, user string) string {
 
 // Stands reports whether a plan has a standing approval from as many people as the Estate asks for now.
 func Stands(lookup v1alpha1.Lookup, p *v1alpha1.RecoveryPlan) bool {
+	return p.Status.Approval != nil && (armedByTwo(p) || !needsTwo(lookup, p))
+}
+
+func armedByTwo(p *v1alpha1.RecoveryPlan) bool {
 	given := p.Status.Approval
-	return given != nil && (slices.ContainsFunc(p.Status.Approvals, func(a v1alpha1.Approval) bool {
+	return given != nil && slices.ContainsFunc(p.Status.Approvals, func(a v1alpha1.Approval) bool {
 		return !a.Waits && a.PlanHash == given.PlanHash && a.At.Equal(&given.At)
-	}) || !needsTwo(lookup, p))
+	})
+}
+
+// Withdraw yields each object in which a user's first approval waits, with a verdict that drops it. lookup must be a v1alpha1.Lister.
+func Withdraw(lookup v1alpha1.Lookup, user string) iter.Seq2[v1alpha1.Object, Verdict] {
+	own := func(a v1alpha1.Approval) bool { return a.Waits && samePerson(a.By, user) }
+	return func(yield func(v1alpha1.Object, Verdict) bool) {
+		for object := range approvable(lookup) {
+			all := *subjectOf(object).approvals
+			if slices.ContainsFunc(all, own) && !yield(object, Verdict{Approvals: slices.DeleteFunc(slices.Clone(all), own)}) {
+				return
+			}
+		}
+	}
+}
+
+// approvable yields the objects of all kinds that take approvals.
+func approvable(lookup v1alpha1.Lookup) iter.Seq[v1alpha1.Object] {
+	return func(yield func(v1alpha1.Object) bool) {
+		for _, kind := range v1alpha1.Kinds() {
+			if v1alpha1.Describe(kind).Decisions()[approve] == nil {
+				continue
+			}
+			for object := range lookup.(v1alpha1.Lister).Objects(v1alpha1.New(kind)) {
+				if !yield(object) {
+					return
+				}
+			}
+		}
+	}
 }

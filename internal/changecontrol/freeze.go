@@ -33,16 +33,24 @@ func (f Freeze) String() string {
 	return text
 }
 
+// Until returns End as a time.
+func (f Freeze) Until() time.Time {
+	end, _ := time.Parse(time.RFC3339, f.End) // it was validated
+	return end
+}
+
 func (f Freeze) refusal() string {
 	return f.String() + ": wait for its end. In an incident, a responder for this object runs " + glassHint + ", and tries again"
 }
 
+// activeFreezes puts the latest end first, so that a refusal names the freeze that the user must wait for.
 func activeFreezes(lookup v1alpha1.Lookup, at time.Time) (all []Freeze) {
 	for f := range v1alpha1.List[*v1alpha1.ChangeFreeze](lookup) {
 		if f.ActiveAt(at) {
 			all = append(all, Freeze{Name: f.Name, Environments: f.Spec.Environments, End: f.Spec.End, Reason: f.Spec.Reason})
 		}
 	}
+	slices.SortStableFunc(all, func(a, b Freeze) int { return b.Until().Compare(a.Until()) })
 	return all
 }
 

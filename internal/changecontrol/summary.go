@@ -14,16 +14,33 @@ type Summary struct {
 	// BreakGlass has the entries that began in the last hour, also if they were ended early.
 	BreakGlass []v1alpha1.BrokenGlass `json:"breakGlass,omitempty"`
 	Waiting    []Pending              `json:"waiting,omitempty"`
+	// Unarmed names the RecoveryPlans that have a drill or a trigger, but no standing approval.
+	Unarmed []string `json:"unarmed,omitempty"`
+	// Ineffective has a sentence for each rule that names an environment which doesn't exist.
+	Ineffective []string `json:"ineffective,omitempty"`
 }
 
-// Summarize returns the active freezes, the broken glasses and the waiting approvals. lookup must be a v1alpha1.Lister.
+// Problems returns a sentence for each thing that is declared, but not in force.
+func (s Summary) Problems() (all []string) {
+	for _, name := range s.Unarmed {
+		all = append(all, fmt.Sprintf("recovery plan %s is NOT ARMED, so no drill begins and no trigger fires: run `pentad recovery arm %[1]s`", name))
+	}
+	return append(all, s.Ineffective...)
+}
+
+// Summarize returns the state of change control. lookup must be a v1alpha1.Lister.
 func Summarize(lookup v1alpha1.Lookup, now time.Time) Summary {
 	s := Summary{Freezes: activeFreezes(lookup, now), BreakGlass: recentGlasses(lookup, now)}
-	for _, kind := range v1alpha1.Kinds() {
-		if v1alpha1.Describe(kind).Decisions()[approve] != nil {
-			for object := range lookup.(v1alpha1.Lister).Objects(v1alpha1.New(kind)) {
-				s.Waiting = append(s.Waiting, Waiting(object, now)...)
-			}
+	for object := range approvable(lookup) {
+		s.Waiting = append(s.Waiting, Waiting(object, now)...)
+		if p, ok := object.(*v1alpha1.RecoveryPlan); ok && runsByItself(p) && !Stands(lookup, p) {
+			s.Unarmed = append(s.Unarmed, p.Name)
+		}
+	}
+	s.Ineffective = ineffectiveApprovals(lookup, estateOf(lookup))
+	for f := range v1alpha1.List[*v1alpha1.ChangeFreeze](lookup) {
+		if _, end := f.Period(); now.Before(end) {
+			s.Ineffective = append(s.Ineffective, ineffectiveFreeze(lookup, f, now)...)
 		}
 	}
 	return s
@@ -33,6 +50,8 @@ func Summarize(lookup v1alpha1.Lookup, now time.Time) Summary {
 type Pending struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
+	// Disaster says that users may be unable to write while the approval waits.
+	Disaster bool `json:"disaster,omitempty"`
 	v1alpha1.Approval
 }
 
@@ -48,9 +67,19 @@ func Waiting(object v1alpha1.Object, now time.Time) (all []Pending) {
 				continue
 			}
 		}
-		all = append(all, Pending{Kind: v1alpha1.KindOf(object), Name: object.GetName(), Approval: a})
+		all = append(all, Pending{Kind: v1alpha1.KindOf(object), Name: object.GetName(), Disaster: isDisaster(object), Approval: a})
 	}
 	return all
+}
+
+func isDisaster(object v1alpha1.Object) bool {
+	switch o := object.(type) {
+	case *v1alpha1.Switchover:
+		return o.Spec.Mode == v1alpha1.SwitchoverDisaster
+	case *v1alpha1.Recovery:
+		return o.Spec.Mode == v1alpha1.SwitchoverDisaster
+	}
+	return false
 }
 
 // Command returns what the second person runs. It has no --plan-hash, so that it shows the plan and asks.
@@ -80,6 +109,10 @@ func (p Pending) Command() string {
 
 // String says what waits, and how it goes on.
 func (p Pending) String() string {
-	return fmt.Sprintf("%s %s WAITS FOR A SECOND PERSON: %s has approved, and another operator must run `%s`",
+	text := fmt.Sprintf("%s %s WAITS FOR A SECOND PERSON: %s has approved, and another operator must run `%s`",
 		v1alpha1.Names{Kind: p.Kind}.Words(), p.Name, p.By, p.Command())
+	if p.Disaster {
+		text += ". If nobody else is there, a responder runs " + glassHint + ", and then that command"
+	}
+	return text
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -46,6 +47,8 @@ func (r Request) objection(object, old v1alpha1.Object) (why string) {
 		why = lowersApprovals(&next.Spec, &estateOf(r.Lookup).Spec)
 	case *v1alpha1.Tenant:
 		why = r.changesEnvironment(as[*v1alpha1.Tenant](object), as[*v1alpha1.Tenant](old))
+	case *v1alpha1.Application:
+		why = r.dropsApproval(as[*v1alpha1.Application](object), as[*v1alpha1.Application](old))
 	}
 	if why != "" {
 		return why
@@ -85,6 +88,43 @@ func lowersApprovals(next, old *v1alpha1.EstateSpec) string {
 		}
 	}
 	return ""
+}
+
+// dropsApproval objects if releases would reach a cluster after fewer approval steps, where these need two people. It ignores the
+// placement, which a second edit could change.
+func (r Request) dropsApproval(next, old *v1alpha1.Application) string {
+	if next == nil || old == nil || reflect.DeepEqual(next.Spec.Rollout.Steps, old.Spec.Rollout.Steps) ||
+		!needsTwo(r.Lookup, old) && !needsTwo(r.Lookup, next) {
+		return ""
+	}
+	const remedy = ", which needs two people: keep it in spec.rollout.steps, or a responder runs " + glassHint + " first"
+	had, hadInAll := r.approvalSteps(old)
+	has, hasInAll := r.approvalSteps(next)
+	if hasInAll < hadInAll {
+		return "this would remove an approval step" + remedy
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(has)) {
+		if has[cluster] < had[cluster] {
+			return "this would let cluster " + cluster + " skip an approval step" + remedy
+		}
+	}
+	return ""
+}
+
+// approvalSteps counts the approvals that a release needs to reach each cluster, and in all.
+func (r Request) approvalSteps(app *v1alpha1.Application) (before map[string]int, all int) {
+	before = map[string]int{}
+	for _, step := range append(slices.Clone(app.Spec.Rollout.Steps), v1alpha1.RolloutStep{}) { // the remaining clusters come last
+		if step.Approval {
+			all++
+		}
+		for _, cluster := range step.In.Select(r.Lookup) {
+			if _, earlier := before[cluster]; !earlier {
+				before[cluster] = all
+			}
+		}
+	}
+	return before, all
 }
 
 // changesEnvironment objects if a Tenant moves a name to an environment with fewer approvals, or into or out of a freeze.

@@ -305,6 +305,13 @@ groups:
     annotations:
       summary: "Recovery {{ $labels.recovery }} waits for a person: see pentad recovery explain"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-recovery-waits-for-a-person
+  - alert: PentadRecoveryPlanUnarmed
+    expr: max by (plan) (pentad_server_recovery_plans_unarmed) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "Recovery plan {{ $labels.plan }} is not armed, so no drill begins and no trigger fires"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-recovery-plan-is-not-armed
   - alert: PentadBreakGlass
     expr: max by (user) (pentad_server_break_glass) == 1
     labels: {severity: critical}

@@ -13,12 +13,25 @@ import (
 	"pentad.dev/pentad/federation/apiserver/actor"
 )
 
-// controlRefusals refuses in a dry run what change control would refuse in the state machine. old is nil for a creation.
+// controlRefusals refuses in a dry run what change control would refuse in the state machine. old is nil for a creation, and object
+// for a deletion.
 func (r references) controlRefusals(ctx context.Context, object, old v1alpha1.Object) field.ErrorList {
 	if ctx.Value(dryRunKey{}) == nil {
 		return nil
 	}
-	return r.intent.Backend.State().View().ControlWrite(actor.From(ctx), object.DeepCopyObject().(v1alpha1.Object), old, time.Now())
+	if object != nil {
+		object = object.DeepCopyObject().(v1alpha1.Object)
+	}
+	return r.intent.Backend.State().View().ControlWrite(actor.From(ctx), object, old, time.Now())
+}
+
+// dryRun answers the dry run of a decision with the unchanged object, unless change control would refuse the decision.
+func (r *decisionREST) dryRun(ctx context.Context, object v1alpha1.Object, body runtime.Object) (runtime.Object, error) {
+	view := r.main.refs.intent.Backend.State().View()
+	if errs := view.ControlDecision(actor.From(ctx), object, r.action, body, time.Now()); len(errs) > 0 {
+		return nil, r.main.invalid(object.GetName(), errs)
+	}
+	return object, nil
 }
 
 // target returns the object of a decision. A break-glass is stored in the Estate, so it creates one with the defaults if there is none.

@@ -98,7 +98,7 @@ func (r *decisionREST) Create(ctx context.Context, name string, body runtime.Obj
 		}
 	}
 	if len(options.DryRun) > 0 {
-		return obj, nil
+		return r.dryRun(ctx, obj.(v1alpha1.Object), body)
 	}
 	if s, ok := obj.(*v1alpha1.Switchover); ok && s.Status.Phase == v1alpha1.PhasePlanned && command.GetApprove().GetPlanHash() == s.Status.PlanHash {
 		if err := r.main.refs.makeWay(ctx, s); err != nil {

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -121,21 +122,24 @@ func (r *mainREST) uidAtCreate(name string, err error) error {
 // Delete implements rest.GracefulDeleter.
 func (r *mainREST) Delete(ctx context.Context, name string, validate rest.ValidateObjectFunc,
 	options *metav1.DeleteOptions) (runtime.Object, bool, error) {
-	return r.Store.Delete(ctx, name, r.beforeDelete(validate), options)
+	return r.Store.Delete(ctx, name, r.beforeDelete(validate, options), options)
 }
 
 // DeleteCollection implements rest.CollectionDeleter.
 func (r *mainREST) DeleteCollection(ctx context.Context, validate rest.ValidateObjectFunc, options *metav1.DeleteOptions,
 	list *internalversion.ListOptions) (runtime.Object, error) {
-	return r.Store.DeleteCollection(ctx, r.beforeDelete(validate), options, list)
+	return r.Store.DeleteCollection(ctx, r.beforeDelete(validate, options), options, list)
 }
 
-func (r *mainREST) beforeDelete(validate rest.ValidateObjectFunc) rest.ValidateObjectFunc {
+func (r *mainREST) beforeDelete(validate rest.ValidateObjectFunc, options *metav1.DeleteOptions) rest.ValidateObjectFunc {
 	return func(ctx context.Context, obj runtime.Object) error {
 		if validate != nil {
 			if err := validate(ctx, obj); err != nil {
 				return err
 			}
+		}
+		if options != nil {
+			ctx = withDryRun(ctx, options.DryRun)
 		}
 		return r.admitDelete(ctx, obj.(v1alpha1.Object))
 	}
@@ -181,7 +185,8 @@ func (r *mainREST) admitDelete(ctx context.Context, object v1alpha1.Object) erro
 	}
 	refusals := func() field.ErrorList {
 		view := r.refs.intent.Backend.State().View()
-		return append(v1alpha1.ValidateDelete(object, view.Lookup()), environmentRefusals(view, nil, object)...)
+		return slices.Concat(v1alpha1.ValidateDelete(object, view.Lookup()), environmentRefusals(view, nil, object),
+			r.refs.controlRefusals(ctx, nil, object))
 	}
 	if len(refusals()) == 0 {
 		return nil

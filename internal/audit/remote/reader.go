@@ -5,16 +5,25 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"sync"
+	"time"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/internal/audit"
+	"pentad.dev/pentad/process/backoff"
 )
+
+// headStart is how long only the server of the last records is asked, so that a long export usually loads each page once.
+const headStart = 500 * time.Millisecond
 
 // Reader reads the trail in order, from whichever server has the next record. It continues across a restore.
 type Reader struct {
 	Client *client.Client
 	// Last is the last record that was read. The zero Record starts at the oldest one.
 	Last audit.Record
+	// Silent is how many servers did not answer. It is complete after a call of Next that returns no lines.
+	Silent int
 
 	server int
 }
@@ -22,14 +31,19 @@ type Reader struct {
 // Next returns the next lines, which form a chain, and the first of them as a record. It returns no lines if no server that answers has
 // more. The first record follows the previous call's last one, unless no server has such a record.
 func (r *Reader) Next(ctx context.Context) (lines []string, first audit.Record, err error) {
-	query := url.Values{"after": {fmt.Sprint(r.Last.Sequence)}, "incarnation": {fmt.Sprint(r.Last.Incarnation)}}
-	last, start, answered := r.Last, r.server, false
+	last, answered := r.Last, false
 	var failure, damage error
+	asking, cancel := context.WithCancel(ctx)
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	defer cancel()
+	replies := r.askAll(asking, &calls)
+	r.Silent = 0
 	for i := 0; i < r.Client.Servers() && !first.Follows(r.Last); i++ {
-		server := (start + i) % r.Client.Servers()
-		page, err := ask(ctx, r.Client.Only(server), query)
-		if err != nil {
-			failure = err
+		page := <-replies
+		if page.err != nil {
+			failure = page.err
+			r.Silent++
 			continue
 		}
 		records, err := audit.ParseAll(page.Lines)
@@ -41,7 +55,7 @@ func (r *Reader) Next(ctx context.Context) (lines []string, first audit.Record, 
 		for n < len(records) && records[n].Follows(records[n-1]) {
 			n++
 		}
-		lines, first, last, r.server = page.Lines[:n], records[0], records[n-1], server
+		lines, first, last, r.server = page.Lines[:n], records[0], records[n-1], page.server
 	}
 	switch {
 	case !answered:
@@ -51,4 +65,26 @@ func (r *Reader) Next(ctx context.Context) (lines []string, first audit.Record, 
 	}
 	r.Last = last
 	return lines, first, nil
+}
+
+type reply struct {
+	*answers.Audit
+	server int
+	err    error
+}
+
+// askAll sends one reply for each server. It asks them concurrently, so that a dead region doesn't delay the records of the others.
+func (r *Reader) askAll(ctx context.Context, calls *sync.WaitGroup) <-chan reply {
+	query := url.Values{"after": {fmt.Sprint(r.Last.Sequence)}, "incarnation": {fmt.Sprint(r.Last.Incarnation)}}
+	replies, preferred := make(chan reply, r.Client.Servers()), r.server
+	for server := range r.Client.Servers() {
+		calls.Go(func() {
+			if server != preferred {
+				backoff.Sleep(ctx, headStart)
+			}
+			page, err := ask(ctx, r.Client.Only(server), query)
+			replies <- reply{page, server, err}
+		})
+	}
+	return replies
 }

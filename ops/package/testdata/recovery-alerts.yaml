@@ -46,3 +46,10 @@ tests:
   - {expr: &audit 'count(ALERTS{alertstate="firing",alertname="PentadAuditCopyFails"})', eval_time: 1m, exp_samples: [{labels: '{}', value: 1}]}
   - {expr: *audit, eval_time: 2m, exp_samples: []}
   - {expr: *audit, eval_time: 4m, exp_samples: [{labels: '{}', value: 1}]}
+- interval: 1m
+  input_series:
+  - {series: 'pentad_server_recovery_plans_unarmed{instance="a",plan="out"}', values: 1x15 stale}
+  promql_expr_test:
+  - {expr: &unarmed 'count(ALERTS{alertstate="firing",alertname="PentadRecoveryPlanUnarmed"})', eval_time: 14m, exp_samples: []}
+  - {expr: *unarmed, eval_time: 15m, exp_samples: [{labels: '{}', value: 1}]}
+  - {expr: *unarmed, eval_time: 16m, exp_samples: []}

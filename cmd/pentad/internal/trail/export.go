@@ -78,6 +78,10 @@ func export(cmd *cobra.Command, reader *remote.Reader, follow bool, write func([
 	for ctx := cmd.Context(); ; {
 		previous := reader.Last
 		lines, first, err := reader.Next(ctx)
+		if all := reader.Client.Servers(); err == nil && len(lines) == 0 && 2*reader.Silent >= all {
+			err = fmt.Errorf("%d of %d servers in the kubeconfig don't answer, so the export may lack the newest records: see `pentad status`",
+				reader.Silent, all)
+		}
 		switch {
 		case len(lines) > 0:
 			if previous.Sequence > 0 && !first.Follows(previous) {
