@@ -19,7 +19,7 @@ type Source interface {
 	Run(ctx context.Context, out Sink) error
 }
 
-// Sink receives the content of a registry. After a call, the sink owns the values of the changes.
+// Sink receives the content of a registry. After a call, the sink may keep the values of the changes, and nobody may modify them.
 type Sink interface {
 	// Replace sets the whole content: everything that is missing is removed. It must be the first call of each Run, and only after
 	// the registry has answered completely: with the list of services, each service in it, and, with informers, the sync of each

@@ -1,11 +1,13 @@
 package source
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"unique"
 
 	"google.golang.org/protobuf/proto"
 
@@ -22,28 +24,33 @@ type Table struct {
 	services map[string]*service
 	// dirty are the records that have changed since the last call of Changes or Whole.
 	dirty map[recordKey]struct{}
+	// open are the slices that were decoded since then.
+	open []*slice
 }
 
 type recordKey struct{ kind, key string }
 
 type service struct {
-	message *modelpb.Service
+	// value is the encoded Service, and err is why there is none.
+	value []byte
+	err   error
 	// slices are indexed by number, which is the name of the slice. An empty slice is nil.
-	slices    []*slice
-	endpoints map[string]placed
+	slices []*slice
+	// places has the number of the slice of each endpoint that isn't in slice 0. Most services have no other slice.
+	places map[string]int
 }
 
-// slice has endpoints of one unit that serve the same ports.
+// slice has endpoints of one unit that serve the same ports. Between changes it keeps only their ids and the record's value, whose
+// memory it shares with the feed.
 type slice struct {
-	key       string
-	unit      string
-	portNames []string
-	endpoints map[string]*modelpb.Endpoint
-}
-
-type placed struct {
-	slice  int
-	digest string
+	key string
+	// group is the unit and the names of the ports.
+	group unique.Handle[string]
+	// ids is sorted, and the endpoints are in the same order.
+	ids   []string
+	value []byte
+	// message is nil unless the slice is open.
+	message *modelpb.EndpointSlice
 }
 
 // NewTable returns an empty table.
@@ -53,14 +60,15 @@ func NewTable() *Table {
 
 // PutService adds or changes a service. The table owns the message afterwards.
 func (t *Table) PutService(s *modelpb.Service) {
+	value, err := model.Encode(s)
 	have := t.services[s.GetName()]
 	if have == nil {
-		have = &service{endpoints: map[string]placed{}}
+		have = &service{}
 		t.services[s.GetName()] = have
-	} else if proto.Equal(have.message, s) {
+	} else if bytes.Equal(have.value, value) {
 		return
 	}
-	have.message = s
+	have.value, have.err = value, err
 	t.dirty[recordKey{model.KindService, s.GetName()}] = struct{}{}
 }
 
@@ -95,22 +103,45 @@ func (t *Table) PutUnitEndpoint(serviceName, unit, id string, ports map[string]u
 	for i, name := range names {
 		e.Ports[i] = ports[name]
 	}
-	set := unit + "/" + strings.Join(names, ",")
-	at, there := s.endpoints[id]
-	if there && at.digest != set { // its ports or its unit changed, so it must move to another slice
+	group := unique.Make(unit + "/" + strings.Join(names, ","))
+	sl, at := s.find(id)
+	if sl != nil && sl.group != group { // its ports or its unit changed, so it must move to another slice
 		t.DeleteEndpoint(serviceName, id)
-		there = false
+		sl = nil
 	}
-	if !there {
-		at = placed{s.room(serviceName, unit, names), set}
-		s.endpoints[id] = at
-	}
-	sl := s.slices[at.slice]
-	if proto.Equal(sl.endpoints[id], e) {
+	if sl == nil {
+		sl = s.place(serviceName, id, group)
+		at, _ = slices.BinarySearch(sl.ids, id)
+		m := t.decoded(sl)
+		m.Service, m.Unit, m.PortNames = serviceName, unit, names
+		sl.ids, m.Endpoints = slices.Insert(sl.ids, at, id), slices.Insert(m.Endpoints, at, e)
+	} else if proto.Equal(t.decoded(sl).Endpoints[at], e) {
 		return
 	}
-	sl.endpoints[id] = e
+	sl.message.Endpoints[at] = e
 	t.dirty[recordKey{model.KindEndpointSlice, sl.key}] = struct{}{}
+}
+
+// find returns the slice of an endpoint and its index there, or nil.
+func (s *service) find(id string) (*slice, int) {
+	if n := s.places[id]; n < len(s.slices) && s.slices[n] != nil {
+		if at, ok := slices.BinarySearch(s.slices[n].ids, id); ok {
+			return s.slices[n], at
+		}
+	}
+	return nil, 0
+}
+
+// decoded opens a slice until the next call of Changes, and returns its message.
+func (t *Table) decoded(sl *slice) *modelpb.EndpointSlice {
+	if sl.message == nil {
+		sl.message = &modelpb.EndpointSlice{}
+		if err := proto.Unmarshal(sl.value, sl.message); err != nil {
+			panic(fmt.Sprintf("the value of slice %s was modified after Table.Changes: %v", sl.key, err))
+		}
+		t.open = append(t.open, sl)
+	}
+	return sl.message
 }
 
 // DeleteEndpoint removes an endpoint, if it exists.
@@ -119,44 +150,40 @@ func (t *Table) DeleteEndpoint(serviceName, id string) {
 	if s == nil {
 		return
 	}
-	at, there := s.endpoints[id]
-	if !there {
+	sl, at := s.find(id)
+	if sl == nil {
 		return
 	}
-	delete(s.endpoints, id)
-	sl := s.slices[at.slice]
-	delete(sl.endpoints, id)
-	if len(sl.endpoints) == 0 {
-		s.slices[at.slice] = nil
+	m := t.decoded(sl)
+	sl.ids, m.Endpoints = slices.Delete(sl.ids, at, at+1), slices.Delete(m.Endpoints, at, at+1)
+	if len(sl.ids) == 0 {
+		s.slices[s.places[id]] = nil
 	}
+	delete(s.places, id)
 	t.dirty[recordKey{model.KindEndpointSlice, sl.key}] = struct{}{}
 }
 
-// room returns the number of a slice for one more endpoint of this unit with these ports. It chooses the first slice that has room,
-// so that new endpoints fill gaps before they need new slices.
-func (s *service) room(name, unit string, ports []string) int {
-	free := -1
-	for i, sl := range s.slices {
-		switch {
-		case sl == nil:
-			if free < 0 {
-				free = i
-			}
-		case sl.unit == unit && len(sl.endpoints) < SliceSize && slices.Equal(sl.portNames, ports):
-			return i
+// place chooses the slice for a new endpoint: the first one of its group that has room, so that new endpoints fill gaps before they
+// need new slices.
+func (s *service) place(name, id string, group unique.Handle[string]) *slice {
+	n := slices.IndexFunc(s.slices, func(sl *slice) bool { return sl != nil && sl.group == group && len(sl.ids) < SliceSize })
+	if n < 0 {
+		if n = slices.Index(s.slices, nil); n < 0 {
+			n, s.slices = len(s.slices), append(s.slices, nil)
 		}
+		s.slices[n] = &slice{key: model.SliceKey(name, strconv.Itoa(n)), group: group}
 	}
-	if free < 0 {
-		free = len(s.slices)
-		s.slices = append(s.slices, nil)
+	if n > 0 {
+		if s.places == nil {
+			s.places = map[string]int{}
+		}
+		s.places[id] = n
 	}
-	key := model.SliceKey(name, strconv.Itoa(free))
-	s.slices[free] = &slice{key: key, unit: unit, portNames: ports, endpoints: map[string]*modelpb.Endpoint{}}
-	return free
+	return s.slices[n]
 }
 
 // Changes returns the records that have changed since the last call of Changes or Whole, sorted. Its cost depends on the number of
-// changes, not on the size of the table.
+// changes, not on the size of the table. The table keeps the values too, so they must not be modified.
 func (t *Table) Changes() ([]feed.Change, error) {
 	changes := make([]feed.Change, 0, len(t.dirty))
 	for k := range t.dirty {
@@ -166,7 +193,10 @@ func (t *Table) Changes() ([]feed.Change, error) {
 		}
 		changes = append(changes, change)
 	}
-	clear(t.dirty)
+	for _, sl := range t.open {
+		sl.message, sl.ids = nil, slices.Clone(sl.ids) // without spare capacity
+	}
+	t.dirty, t.open = map[recordKey]struct{}{}, nil // clear would keep the memory of the whole set
 	slices.SortFunc(changes, func(a, b feed.Change) int {
 		return strings.Compare(a.Kind+"\x00"+a.Key, b.Kind+"\x00"+b.Key)
 	})
@@ -189,44 +219,33 @@ func (t *Table) Whole() ([]feed.Change, error) {
 
 func (t *Table) record(k recordKey) (feed.Change, error) {
 	change := feed.Change{Kind: k.kind, Key: k.key}
-	var message proto.Message
+	var err error
 	switch k.kind {
 	case model.KindService:
-		s := t.services[k.key]
-		if s == nil {
-			return change, nil
+		if s := t.services[k.key]; s != nil {
+			change.Value, err = s.value, s.err
 		}
-		message = s.message
 	case model.KindEndpointSlice:
-		sl, name := t.slice(k.key)
-		if sl == nil {
-			return change, nil
+		if sl := t.slice(k.key); sl != nil {
+			if sl.message != nil {
+				sl.value, err = model.Encode(sl.message)
+			}
+			change.Value = sl.value
 		}
-		message = sl.message(name)
 	}
-	value, err := model.Encode(message)
 	if err != nil {
 		return change, fmt.Errorf("%s %q: %w", k.kind, k.key, err)
 	}
-	change.Value = value
 	return change, nil
 }
 
-// slice returns the slice with this key and the name of its service. The slice is nil if it was removed.
-func (t *Table) slice(key string) (*slice, string) {
+// slice returns the slice with this key, or nil if it was removed.
+func (t *Table) slice(key string) *slice {
 	name, number, _ := model.SplitSliceKey(key)
 	s := t.services[name]
 	i, err := strconv.Atoi(number)
 	if s == nil || err != nil || i >= len(s.slices) {
-		return nil, name
+		return nil
 	}
-	return s.slices[i], name
-}
-
-func (sl *slice) message(service string) *modelpb.EndpointSlice {
-	m := &modelpb.EndpointSlice{Service: service, PortNames: sl.portNames, Unit: sl.unit}
-	for _, id := range slices.Sorted(maps.Keys(sl.endpoints)) {
-		m.Endpoints = append(m.Endpoints, sl.endpoints[id])
-	}
-	return m
+	return s.slices[i]
 }

@@ -27,6 +27,18 @@ type tree struct {
 
 // decode reads one YAML or JSON document. Its errors are about the syntax, and name the line.
 func decode(data []byte) (any, error) {
+	document, err := decodeNode(data)
+	if err != nil {
+		return nil, err
+	}
+	var value any
+	if err := document.Decode(&value); err != nil {
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+	}
+	return value, nil
+}
+
+func decodeNode(data []byte) (*yaml.Node, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var document yaml.Node
 	switch err := decoder.Decode(&document); {
@@ -40,11 +52,7 @@ func decode(data []byte) (any, error) {
 		return nil, errors.New("the file has more than one YAML document: write all services into one")
 	}
 	keepZeros(&document)
-	var value any
-	if err := document.Decode(&value); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	return value, nil
+	return &document, nil
 }
 
 // keepZeros turns numbers with a leading zero into strings, so that they are refused. YAML 1.1 reads 010333 as octal, which is
@@ -151,7 +159,7 @@ func (t tree) texts() map[string]string {
 		t.refuse("must be a map of strings")
 	}
 	texts := make(map[string]string, len(have))
-	for name := range have {
+	for _, name := range slices.Sorted(maps.Keys(have)) {
 		texts[name] = tree{t.path.Key(name), have[name], t.errs}.text("")
 	}
 	return texts

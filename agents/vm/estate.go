@@ -2,8 +2,9 @@ package vm
 
 import (
 	"context"
-	"fmt"
+	"encoding/binary"
 	"maps"
+	"reflect"
 	"sync"
 	"time"
 
@@ -38,28 +39,29 @@ type estate struct {
 	// byMonitor finds the instance of a verdict. It has no monitors that were stopped.
 	byMonitor map[*monitor]*running
 	// born counts all instances so far, to give each an id.
-	born int
+	born uint64
 }
 
 type exported struct {
 	// of is the service in the last good file.
-	of        *Service
+	of        *listing
 	instances []*running // in the file's order
 }
 
 // running is an instance and its state.
 type running struct {
-	*Instance
-	service string
-	id      string   // in the table
+	packed
+	born    uint64
 	monitor *monitor // nil: the instance is not checked
 	judged  bool     // the monitor has given a verdict
 	healthy bool
-	why     error
 	// published says that the instance is in the table, with this state.
 	published bool
 	state     modelpb.EndpointState
 }
+
+// id returns the id of the instance in the table. Ids sort by age.
+func (i *running) id() string { return string(binary.BigEndian.AppendUint64(nil, i.born)) }
 
 func newEstate(ctx context.Context, cfg Config, broken breakage, since *source.Since, states *states) *estate {
 	return &estate{
@@ -74,19 +76,21 @@ func newEstate(ctx context.Context, cfg Config, broken breakage, since *source.S
 func (e *estate) wait() { e.monitors.Wait() }
 
 // apply makes the state follow the content of the file.
-func (e *estate) apply(r *Registry) {
+func (e *estate) apply(services []*listing) {
 	if !e.loaded && e.states.known {
 		e.overdue = time.After(firstWait)
 	}
 	e.loaded = true
 	defer func() { e.states.before = nil }() // instances in later files are new
 	gone := maps.Clone(e.services)
-	for _, s := range r.Services {
+	for _, s := range services {
 		have := gone[s.Name]
 		delete(gone, s.Name)
 		if have == nil {
 			have = &exported{}
 			e.services[s.Name] = have
+		} else if have.of == s {
+			continue
 		}
 		message := &modelpb.Service{Name: s.Name, CreatedUnixMs: e.since.UnixMs(s.Name, time.Now())}
 		for _, p := range s.Ports {
@@ -97,7 +101,7 @@ func (e *estate) apply(r *Registry) {
 	}
 	for name, s := range gone {
 		for _, i := range s.instances {
-			e.remove(i)
+			e.remove(name, i)
 		}
 		delete(e.services, name)
 		e.table.DeleteService(name)
@@ -108,45 +112,75 @@ func (e *estate) apply(r *Registry) {
 // instances makes the instances of one service follow the file. An instance is identified by the addresses and ports at which it
 // listens, not by its name. It stays the same as long as it keeps one of them, so a new name or an additional port interrupts
 // nothing.
-func (e *estate) instances(have *exported, s *Service) {
+func (e *estate) instances(have *exported, s *listing) {
+	all, rest := have.unchanged(s)
 	old := map[socket]*running{}
-	for _, i := range have.instances {
-		for _, at := range have.of.sockets(i.Instance) {
+	for _, i := range rest {
+		for _, at := range have.of.sockets(i.unpack()) {
 			old[at] = i
 		}
 	}
-	all, kept := make([]*running, len(s.Instances)), map[*running]bool{}
-	for n, w := range s.Instances {
-		for _, at := range s.sockets(w) {
-			if i := old[at]; i != nil && !kept[i] {
-				all[n], kept[i] = i, true
+	var changed []int
+	for n, w := range s.instances {
+		if all[n] != nil {
+			continue
+		}
+		changed = append(changed, n)
+		for _, at := range s.sockets(w.unpack()) {
+			if i := old[at]; i != nil && rest[i.packed] != nil {
+				all[n] = i
+				delete(rest, i.packed)
 				break
 			}
 		}
 	}
-	for _, i := range have.instances {
-		if !kept[i] {
-			e.remove(i)
-		}
+	for _, i := range rest {
+		e.remove(s.Name, i)
 	}
-	for n, w := range s.Instances {
+	for _, n := range changed {
 		if all[n] == nil {
 			e.born++
-			all[n] = &running{service: s.Name, id: fmt.Sprintf("%010d", e.born)}
+			all[n] = &running{born: e.born}
 		}
-		all[n].Instance = w
-		e.check(all[n], s.Check)
-		e.put(all[n])
+		all[n].packed = s.instances[n].packed
+		e.check(s.Name, all[n], s.Check)
+		e.put(s.Name, all[n])
 	}
 	have.of, have.instances = s, all
 }
 
+// unchanged returns the instances for which s changes nothing, at their places in s with nil between them, and all other instances.
+func (x *exported) unchanged(s *listing) (same []*running, rest map[packed]*running) {
+	same, rest = make([]*running, len(s.instances)), map[packed]*running{}
+	sameService := x.of != nil && reflect.DeepEqual(x.of.Service, s.Service)
+	keep := func(i *running, n int) bool {
+		if !sameService || i == nil || n < 0 || n >= len(same) || i.packed != s.instances[n].packed {
+			return false
+		}
+		same[n], i.packed = i, s.instances[n].packed // keep one copy of the string
+		return true
+	}
+	// Most instances have kept their distance from the start or from the end, and need no map.
+	for n, i := range x.instances {
+		if !keep(i, n) && !keep(i, n+len(same)-len(x.instances)) {
+			rest[i.packed] = i
+		}
+	}
+	for n, w := range s.instances {
+		if same[n] == nil && keep(rest[w.packed], n) {
+			delete(rest, w.packed)
+		}
+	}
+	return same, rest
+}
+
 // check starts, keeps or stops the monitor of an instance.
-func (e *estate) check(i *running, c *Check) {
-	wanted := c != nil && !i.Draining
+func (e *estate) check(service string, i *running, c *Check) {
+	listed := i.unpack()
+	wanted := c != nil && !listed.Draining
 	target := ""
 	if wanted {
-		target = i.at(c.Port).String()
+		target = listed.at(c.Port).String()
 	}
 	if i.monitor != nil && (!wanted || i.monitor.check != *c || i.monitor.target != target) {
 		e.unmonitor(i)
@@ -155,10 +189,10 @@ func (e *estate) check(i *running, c *Check) {
 		return
 	}
 	ctx, cancel := context.WithCancel(e.ctx)
-	m := &monitor{check: *c, service: i.service, target: target, slots: e.slots, stop: cancel}
-	if m.healthy, m.known = e.states.before[i.service][target]; m.known {
+	m := &monitor{check: *c, service: service, target: target, slots: e.slots, stop: cancel}
+	if m.healthy, m.known = e.states.before[service][target]; m.known {
 		i.judged, i.healthy = true, m.healthy
-		e.states.set(i.service, target, m.healthy)
+		e.states.set(service, target, m.healthy)
 	}
 	i.monitor, e.byMonitor[m] = m, i
 	e.monitors.Go(func() {
@@ -173,17 +207,17 @@ func (e *estate) check(i *running, c *Check) {
 
 func (e *estate) unmonitor(i *running) {
 	i.monitor.stop()
-	e.states.forget(i.service, i.monitor.target)
+	e.states.forget(i.monitor.service, i.monitor.target)
 	delete(e.byMonitor, i.monitor)
-	i.monitor, i.judged, i.why = nil, false, nil
+	i.monitor, i.judged = nil, false
 }
 
-func (e *estate) remove(i *running) {
+func (e *estate) remove(service string, i *running) {
 	if i.monitor != nil {
 		e.unmonitor(i)
 	}
 	delete(e.unknown, i)
-	e.table.DeleteEndpoint(i.service, i.id)
+	e.table.DeleteEndpoint(service, i.id())
 }
 
 // applyVerdict applies the verdict of a monitor.
@@ -192,27 +226,28 @@ func (e *estate) applyVerdict(v verdict) {
 	if i == nil {
 		return // the instance was removed, or has another check now
 	}
+	service := v.of.service
 	if first := !i.judged; first || i.healthy != v.healthy {
 		level := e.cfg.Log.Info
 		if !v.healthy {
 			level = e.cfg.Log.Warn
 		}
-		level("the health check of an instance has a new result", "service", i.service, "instance", i.Name, "healthy", v.healthy, "error", v.why)
+		level("the health check of an instance has a new result", "service", service, "instance", i.unpack().Name, "healthy", v.healthy, "error", v.why)
 	}
-	i.judged, i.healthy, i.why = true, v.healthy, v.why
+	i.judged, i.healthy, v.of.why = true, v.healthy, v.why
 	if v.healthy { // the failure is below the threshold
-		i.why = nil
+		v.of.why = nil
 	}
-	e.states.set(i.service, v.of.target, v.healthy)
-	e.put(i)
+	e.states.set(service, v.of.target, v.healthy)
+	e.put(service, i)
 }
 
 // put writes an instance to the table. Until its monitor has a verdict, the instance keeps its state, or is not published if it is
 // new. So neither a new instance nor one that stops draining gets traffic before its check has passed.
-func (e *estate) put(i *running) {
-	state := i.state
+func (e *estate) put(service string, i *running) {
+	listed, state := i.unpack(), i.state
 	switch {
-	case i.Draining:
+	case listed.Draining:
 		state = modelpb.EndpointState_ENDPOINT_STATE_DRAINING
 	case i.monitor == nil, i.judged && i.healthy, e.broken.unchecked.Active() && !i.judged:
 		state = modelpb.EndpointState_ENDPOINT_STATE_READY
@@ -224,12 +259,12 @@ func (e *estate) put(i *running) {
 	}
 	delete(e.unknown, i)
 	i.state, i.published = state, true
-	if e.broken.dropDraining.Active() && i.Draining {
-		e.table.DeleteEndpoint(i.service, i.id)
+	if e.broken.dropDraining.Active() && listed.Draining {
+		e.table.DeleteEndpoint(service, i.id())
 		return
 	}
-	e.table.PutUnitEndpoint(i.service, i.Unit, i.id, i.Ports,
-		&modelpb.Endpoint{Address: i.Address, State: state, Weight: i.Weight, Details: i.Details})
+	e.table.PutUnitEndpoint(service, listed.Unit, i.id(), listed.Ports,
+		&modelpb.Endpoint{Address: listed.Address, State: state, Weight: listed.Weight, Details: listed.Details})
 }
 
 // publish delivers what has changed. The first time, it delivers the whole set, and waits until the first check of every instance

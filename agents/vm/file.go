@@ -6,7 +6,10 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"syscall"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/process/planted"
@@ -17,14 +20,14 @@ const (
 	settled = 30 * time.Millisecond
 	// defaultPatience is how long a file must be unchanged before it is read, if a process keeps it open for writing.
 	defaultPatience = 2 * time.Second
-	// maxSize is the largest file that is read, in bytes. It is far above the size of any registry.
+	// maxSize is the size limit of a file, and of all files of a directory, in bytes.
 	maxSize = 64 << 20
 )
 
 // errUnsettled means that a process may be writing the file now: read it again soon.
 var errUnsettled = errors.New("the file is being written")
 
-// file is the registry file. Some editors and tools replace a file, others write into it. A half-written file must never be used,
+// file is a registry file. Some editors and tools replace a file, others write into it. A half-written file must never be used,
 // even if that half is valid YAML.
 type file struct {
 	path     string
@@ -34,6 +37,30 @@ type file struct {
 	since time.Time
 	// careless reads the file without waiting for writers. Only tests set it.
 	careless planted.Fault
+
+	parser parser
+	// hash covers the text that was parsed last; 0: the file could not be read. err is why the file is not in force.
+	hash uint64
+	err  error
+	// current is false if a file in a directory must be read again.
+	current bool
+}
+
+// load reads the file, and parses it if its text has changed. It returns false if a process may be writing the file.
+func (f *file) load(now time.Time) bool {
+	data, err := f.read(now)
+	if f.current = !errors.Is(err, errUnsettled); !f.current {
+		return false
+	}
+	if err != nil {
+		f.hash, f.err = 0, err
+	} else if hash := xxhash.Sum64(data); hash != f.hash {
+		f.hash, f.err = hash, nil
+		if err := f.parser.parse(data); err != nil {
+			f.err = fmt.Errorf("registry file %s is refused, and the last good content stays in force: %w", f.path, err)
+		}
+	}
+	return true
 }
 
 // changed reports whether the file has changed since it was last checked. It finds changes without an event.
@@ -51,7 +78,7 @@ func same(a, b os.FileInfo) bool {
 
 // read returns the whole content. If a process may be writing the file, it returns errUnsettled.
 func (f *file) read(now time.Time) ([]byte, error) {
-	opened, err := os.Open(f.path)
+	opened, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe must not block
 	if err != nil {
 		f.last = nil
 		return nil, missing(f.path, err)
@@ -76,14 +103,15 @@ func (f *file) read(now time.Time) ([]byte, error) {
 	if info.Size() > maxSize {
 		return nil, fmt.Errorf("registry file %s has %d bytes, but at most %d are allowed: split the services among several sources", f.path, info.Size(), maxSize)
 	}
-	data, err := io.ReadAll(io.LimitReader(opened, maxSize+1))
-	if err != nil {
+	data := make([]byte, info.Size()+1) // one more, to notice growth
+	n, err := opened.ReadAt(data, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("registry file: %w", err)
 	}
-	if int64(len(data)) != info.Size() && !f.careless.Active() {
+	if int64(n) != info.Size() && !f.careless.Active() {
 		return nil, errUnsettled
 	}
-	return data, nil
+	return data[:n], nil
 }
 
 // missing returns an error that says what to do about a file that can't be opened. The last good content stays in force.

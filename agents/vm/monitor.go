@@ -30,6 +30,8 @@ type monitor struct {
 	// slots limits how many checks of the source run at once.
 	slots *slots
 	stop  context.CancelFunc
+	// why is the failure in the last verdict. Only the receiver of the verdicts uses it.
+	why error
 }
 
 // run checks the instance until ctx ends, beginning at once, and sends its first verdict and each change. The first check decides

@@ -213,7 +213,7 @@ func instance(t tree, s *Service) (*Instance, bool) {
 	if !ok {
 		return nil, false
 	}
-	for port := range numbers {
+	for _, port := range slices.Sorted(maps.Keys(numbers)) {
 		number := at.child(port)
 		if number.value == nil {
 			number.refuse("must be a whole number from 1 to 65535")

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 
@@ -12,7 +13,7 @@ import (
 
 // Settings are the fields of a source of type file.
 type Settings struct {
-	// Path is the registry file.
+	// Path is the registry file, or a directory of such files.
 	Path string `json:"path"`
 }
 
@@ -32,8 +33,13 @@ func (s *Settings) Validate(at *field.Path) field.ErrorList {
 // New implements source.Settings. It refuses a registry file that exists but has mistakes, because the agent has no good content
 // yet that could stay in force. Later, while the agent runs, a mistake in the file leaves the last good content in force.
 func (s *Settings) New(env source.Environment) (source.Source, error) {
-	if text, err := os.ReadFile(s.Path); err == nil {
-		if _, err := Parse(text); err != nil {
+	if isDirectory(s.Path) {
+		err := checkDirectory(s.Path)
+		if err != nil && !errors.Is(err, errNoFiles) && !errors.Is(err, errUnsettled) && !errors.Is(err, source.ErrLost) {
+			return nil, process.Usagef("source %s: %w", env.Name, err)
+		}
+	} else if text, err := os.ReadFile(s.Path); err == nil {
+		if err := new(parser).parse(text); err != nil {
 			return nil, process.Usagef("source %s: registry file %s: %w", env.Name, s.Path, err)
 		}
 	}

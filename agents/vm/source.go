@@ -20,7 +20,7 @@ const (
 
 // Config is what a Source needs.
 type Config struct {
-	// Path is the registry file.
+	// Path is the registry file, or a directory of such files.
 	Path string
 	// Since is the file that stores when each service was first exported. Empty: this is only kept in memory.
 	Since string
@@ -145,13 +145,13 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 			if r.err != nil {
 				refused = true
 				s.cfg.Log.Warn("can't use the registry file", "error", r.err)
-				continue
-			}
-			if refused {
+			} else if refused {
 				refused = false
 				s.cfg.Log.Info("the registry file is good again, and in use", "path", s.cfg.Path)
 			}
-			s.locked(func() { e.apply(r.registry) })
+			if r.changed {
+				s.locked(func() { e.apply(r.services) })
+			}
 		case v := <-e.verdicts:
 			s.locked(func() { e.applyVerdict(v) })
 		case <-e.overdue:

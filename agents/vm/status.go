@@ -26,24 +26,25 @@ func (s *Source) Status() any {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.estate.services)) {
 		for _, i := range s.estate.services[name].instances {
-			all = append(all, i.status())
+			all = append(all, i.status(name))
 		}
 	}
 	return all
 }
 
-func (i *running) status() InstanceStatus {
-	s := InstanceStatus{Service: i.service, Instance: i.Name, Address: i.Address, State: "Ready"}
+func (i *running) status(service string) InstanceStatus {
+	listed := i.unpack()
+	s := InstanceStatus{Service: service, Instance: listed.Name, Address: listed.Address, State: "Ready"}
 	switch {
-	case i.Draining:
+	case listed.Draining:
 		s.State = "Draining"
 	case i.monitor != nil && !i.judged:
 		s.State = "Unchecked"
 	case i.monitor != nil && !i.healthy:
 		s.State = "Unhealthy"
 	}
-	if i.why != nil {
-		s.Error = i.why.Error()
+	if i.monitor != nil && i.monitor.why != nil {
+		s.Error = i.monitor.why.Error()
 	}
 	return s
 }

@@ -1,12 +1,11 @@
 package vm
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -17,24 +16,32 @@ import (
 // retryAfter is the pause before a file that is being written is read again.
 const retryAfter = 3 * time.Millisecond
 
-// reading is the result of reading the file: a registry or an error.
+// eventBuffer is how many file events one reading can answer.
+const eventBuffer = 256
+
+// reading is the result of reading the file or directory.
 type reading struct {
-	registry *Registry
+	// services is the whole content, if changed is true. A directory may have both a change and an error.
+	services []*listing
+	changed  bool
 	err      error
+	// again is the pause after which to read again without an event; 0: that isn't needed.
+	again time.Duration
 }
 
-// watcher follows the registry file. It watches the folder, because a watch on the file itself would stay with the old file when
-// the file is replaced.
+// watcher follows the registry file or directory. It watches the parent directory, because a watch on the file itself would stay with
+// the old file when the file is replaced.
 type watcher struct {
 	file file
-	poll time.Duration
-	log  *slog.Logger
-	out  chan<- reading
+	// directory is nil unless the path was a directory when it last existed.
+	directory *directory
+	poll      time.Duration
+	log       *slog.Logger
+	out       chan<- reading
 	// watch adds a folder to the kernel's watches; nil: fsnotify does that. Only tests set it.
 	watch func(*fsnotify.Watcher, string) error
 
-	// taken is the content that was sent last, and problem is the error that was sent last.
-	taken   []byte
+	// problem is the error that was sent last.
 	problem string
 	// eventless is the reason why there are no file events. Empty: there are.
 	eventless string
@@ -42,7 +49,7 @@ type watcher struct {
 
 // run sends each new content and each new error to out, until ctx ends.
 func (w *watcher) run(ctx context.Context) {
-	folder := filepath.Dir(w.file.path)
+	folder := filepath.Dir(filepath.Clean(w.file.path))
 	var events chan fsnotify.Event
 	var lost chan error
 	var notify *fsnotify.Watcher
@@ -58,22 +65,41 @@ func (w *watcher) run(ctx context.Context) {
 	for {
 		var err error
 		if notify == nil {
-			if notify, err = fsnotify.NewWatcher(); err == nil {
+			if notify, err = fsnotify.NewBufferedWatcher(eventBuffer); err == nil {
 				events, lost = notify.Events, notify.Errors
 			} else {
 				notify = nil
 			}
 		}
+		w.chooseKind()
 		// If the folder was deleted and created again, it has no watch. Adding a watch that exists has no effect.
 		if notify != nil {
 			err = w.add(notify, folder)
+			if w.directory != nil {
+				err = errors.Join(err, w.add(notify, w.file.path))
+			}
 		}
 		w.sayEventless(err)
-		if again := w.look(ctx); again {
-			retry.Reset(retryAfter)
+		if again := w.look(ctx); again > 0 {
+			retry.Reset(again)
 		}
 		if !w.wait(ctx, events, lost, poll.C, retry.C) {
 			return
+		}
+	}
+}
+
+// chooseKind finds out whether the path is a file or a directory now.
+func (w *watcher) chooseKind() {
+	switch info, err := os.Stat(w.file.path); {
+	case err != nil:
+		w.file.last = nil
+	case !info.IsDir():
+		w.directory = nil
+	default:
+		w.file.last, w.file.hash = info, 0
+		if w.directory == nil {
+			w.directory = &directory{path: filepath.Clean(w.file.path), patience: w.file.patience}
 		}
 	}
 }
@@ -115,50 +141,62 @@ func (w *watcher) wait(
 		case <-ctx.Done():
 			return false
 		case e := <-events:
+			matters := w.note(e)
+			for range len(events) {
+				matters = w.note(<-events) || matters
+			}
 			// Events for other names matter too: the file may be a link to a folder that is replaced beside it.
-			if filepath.Base(e.Name) == filepath.Base(w.file.path) || w.file.changed() {
+			if matters || w.file.changed() {
 				return true
 			}
-		case err := <-lost:
-			w.log.Warn("file events were lost: the registry file is read again", "error", err)
-			return true
-		case <-poll:
-			return true
+			continue
 		case <-retry:
 			return true
+		case err := <-lost:
+			w.log.Warn("file events were lost: the registry file is read again", "error", err)
+		case <-poll:
 		}
+		if w.directory != nil {
+			for _, f := range w.directory.files {
+				f.current = false
+			}
+		}
+		return true
 	}
 }
 
-// look reads the file, and sends its content or error if that is new. again means that the file is being written: read it again
-// soon.
-func (w *watcher) look(ctx context.Context) (again bool) {
-	data, err := w.file.read(time.Now())
-	if errors.Is(err, errUnsettled) {
-		return true
+// note reports whether an event is about the path or an entry in it, and makes sure that such an entry is read again.
+func (w *watcher) note(e fsnotify.Event) bool {
+	if w.directory == nil || filepath.Dir(e.Name) != w.directory.path {
+		return filepath.Base(e.Name) == filepath.Base(w.file.path)
 	}
-	if err == nil && w.taken != nil && w.problem == "" && bytes.Equal(data, w.taken) {
-		return false
+	if f := w.directory.files[filepath.Base(e.Name)]; f != nil {
+		f.current = false
 	}
-	r := reading{err: err}
-	if err == nil {
-		if r.registry, r.err = Parse(data); r.err != nil {
-			r.err = fmt.Errorf("registry file %s is refused, and the last good content stays in force: %w", w.file.path, r.err)
-		}
+	return true
+}
+
+// look reads the file or directory, and sends the result if it is new. It returns reading.again.
+func (w *watcher) look(ctx context.Context) time.Duration {
+	var r reading
+	switch f, before := &w.file, w.file.hash; {
+	case w.directory != nil:
+		r = w.directory.load(time.Now())
+	case f.load(time.Now()):
+		r = reading{services: f.parser.services, changed: f.err == nil && f.hash != before, err: f.err}
+	default:
+		return retryAfter
 	}
 	problem := ""
 	if r.err != nil {
 		problem = r.err.Error()
-		if problem == w.problem {
-			return false
+	}
+	if r.changed || problem != w.problem {
+		w.problem = problem
+		select {
+		case w.out <- r:
+		case <-ctx.Done():
 		}
-	} else {
-		w.taken = data
 	}
-	w.problem = problem
-	select {
-	case w.out <- r:
-	case <-ctx.Done():
-	}
-	return false
+	return r.again
 }

@@ -78,19 +78,32 @@ func Check(path, kind string, fieldsOnly bool) (string, error) {
 	return r.Kind, err
 }
 
-func (o options) check(path string) (result, error) {
-	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxSize) {
-		return result{}, fmt.Errorf("%s must be a regular file of at most %d MiB", path, maxSize>>20)
+// readFields returns the fields at the top of a file.
+func (o options) readFields(path string) (map[string]any, error) {
+	switch info, err := os.Stat(path); {
+	case err != nil: // reading the file reports it
+	case info.IsDir() && o.kind == "registry":
+		return map[string]any{}, nil
+	case !info.Mode().IsRegular() || info.Size() > maxSize:
+		return nil, fmt.Errorf("%s must be a regular file of at most %d MiB, or a directory with --kind registry", path, maxSize>>20)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return result{}, err
+		return nil, err
 	}
 	var content any
 	if err := yaml.Unmarshal(data, &content); err != nil && o.kind == "" { // otherwise the kind's loader decides
-		return result{}, fmt.Errorf("%s: %w", path, process.ExplainYAML(data, err))
+		return nil, fmt.Errorf("%s: %w", path, process.ExplainYAML(data, err))
 	}
 	fields, _ := content.(map[string]any)
+	return fields, nil
+}
+
+func (o options) check(path string) (result, error) {
+	fields, err := o.readFields(path)
+	if err != nil {
+		return result{}, err
+	}
 	k, err := choose(o.kind, path, fields)
 	if err != nil {
 		return result{}, err
