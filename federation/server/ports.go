@@ -12,7 +12,6 @@ import (
 
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/model"
 )
 
 const (
@@ -30,12 +29,18 @@ type portConflicts struct {
 	mu      sync.Mutex
 	catalog *catalog.Catalog
 	cursors map[feed.ID]*feed.Cursor
+	// exports has the exports of each service, and names has the services of each feed.
+	exports map[string][]exportedPorts
+	names   map[feed.ID]map[string]struct{}
 	// of has the conflicts of each service that has any.
 	of map[string][]catalog.Conflict
 }
 
 func newPortConflicts(feeds *feed.Set, metrics prometheus.Registerer) *portConflicts {
-	p := &portConflicts{feeds: feeds, catalog: catalog.New(), cursors: map[feed.ID]*feed.Cursor{}, of: map[string][]catalog.Conflict{}}
+	p := &portConflicts{
+		feeds: feeds, catalog: catalog.New(), cursors: map[feed.ID]*feed.Cursor{}, of: map[string][]catalog.Conflict{},
+		exports: map[string][]exportedPorts{}, names: map[feed.ID]map[string]struct{}{},
+	}
 	metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pentad_server_services_in_conflict", Help: "Services whose ports clusters declare differently.",
 	}, func() float64 {
@@ -82,16 +87,7 @@ func (p *portConflicts) read(ids []feed.ID) {
 			p.cursors[id] = cursor
 		}
 		for batch, ok := cursor.Next(); ok; batch, ok = cursor.Next() {
-			batch.Records = slices.DeleteFunc(slices.Clone(batch.Records), func(r *feed.Record) bool {
-				return !slices.Contains([]string{model.KindService, model.KindSourceReport, model.KindCluster, model.KindLiveness, "Center"}, r.Kind)
-			})
-			for _, name := range p.catalog.Apply(id, batch) {
-				if s, ok := p.catalog.Service(name); ok && len(s.Conflicts) > 0 {
-					p.of[name] = s.Conflicts
-				} else {
-					delete(p.of, name)
-				}
-			}
+			p.apply(id, batch)
 		}
 	}
 }
