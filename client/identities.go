@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -19,13 +18,9 @@ type Invitation = answers.Invitation
 // Identity is what the servers know about the certificates of an agent, a relay, a workload or an operator.
 type Identity = answers.Identity
 
-// identityPath returns the path of an identity below a page.
+// identityPath returns the path of an identity below a page. The name stays as it is, because client-go escapes the path.
 func identityPath(page, role, name string) string {
-	parts := strings.Split(name, "/")
-	for i := range parts {
-		parts[i] = url.PathEscape(parts[i])
-	}
-	return "/pentad/" + page + "/" + url.PathEscape(role) + "/" + strings.Join(parts, "/")
+	return "/pentad/" + page + "/" + url.PathEscape(role) + "/" + name
 }
 
 // InviteMember makes a token for an agent or a relay, which gets a certificate for these hosts with it. life is at most an hour; 0

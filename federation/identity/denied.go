@@ -47,7 +47,7 @@ func (r *Register) readDenied(path string) error {
 		}
 	}
 	r.mu.Lock()
-	r.denied, r.deniedAt = denied, at
+	r.denied, r.deniedAt, r.lockedOut = denied, at, nil
 	r.mu.Unlock()
 	r.endRevoked()
 	return nil

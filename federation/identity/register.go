@@ -68,6 +68,8 @@ type Register struct {
 	// time at which the file was last changed.
 	denied   map[string]bool
 	deniedAt time.Time
+	// lockedOut caches the result of lockedOutUsers. It is nil after known or denied has changed.
+	lockedOut map[string]string
 	// open holds the connections in use.
 	open    map[*use]bool
 	refused map[string]Refused
@@ -90,6 +92,7 @@ func (r *Register) Set(known map[string]Known, whole bool) {
 	if whole || r.known == nil {
 		r.known = map[string]Known{}
 	}
+	r.lockedOut = nil
 	revoked := whole
 	for name, k := range known {
 		revoked = revoked || k.Revoked > 0

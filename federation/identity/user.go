@@ -19,14 +19,12 @@ func ValidateUsername(name string) error {
 }
 
 // AdmitUser is Admit for a user with a token. Revoking the operator of that name refuses all the user's tokens, also later ones.
+// Case is ignored, because providers may spell one address in several ways.
 func (r *Register) AdmitUser(name string, end func()) (done func(), err error) {
-	operator := ID{Role: RoleOperator, Name: name}.RoleName()
+	operator := ID{Role: RoleOperator, Name: strings.ToLower(name)}.RoleName()
 	refusal := func() error {
-		if r.denied[operator] {
-			return fmt.Errorf("user %s: %w: %s is in the file of denied identities", name, ErrRevoked, operator)
-		}
-		if r.known[operator].Revoked > 0 {
-			return fmt.Errorf("user %s: %w", name, ErrRevoked)
+		if why, ok := r.lockedOutUsers()[operator]; ok {
+			return fmt.Errorf("user %s: %w: %s", name, ErrRevoked, why)
 		}
 		return nil
 	}
@@ -36,4 +34,21 @@ func (r *Register) AdmitUser(name string, end func()) (done func(), err error) {
 		return nil, err
 	}
 	return r.track(&use{refusal: refusal, end: end}), nil
+}
+
+// lockedOutUsers returns the reason for each revoked or denied identity, by its name in lower case. It requires r.mu.
+func (r *Register) lockedOutUsers() map[string]string {
+	if r.lockedOut != nil {
+		return r.lockedOut
+	}
+	r.lockedOut = map[string]string{}
+	for name, k := range r.known {
+		if k.Revoked > 0 {
+			r.lockedOut[strings.ToLower(name)] = "it is listed as " + name
+		}
+	}
+	for name := range r.denied {
+		r.lockedOut[strings.ToLower(name)] = name + " is in the file of denied identities"
+	}
+	return r.lockedOut
 }

@@ -27,8 +27,11 @@ func (s *operators) revokeIdentity(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf(`the body must be {"reason": TEXT}: %v`, err), http.StatusBadRequest)
 		return
 	}
-	s.setRevocation(w, r, &intentpb.SetRevocation{Revoked: true, Reason: order.Reason, By: callerOf(r)},
-		"is revoked: its certificates are refused everywhere within seconds")
+	done := "is revoked: its certificates are refused everywhere within seconds"
+	if r.PathValue("role") == string(identity.RoleOperator) {
+		done += ", and so are its tokens. Servers have no list of users, so check the spelling, and for certificates also the case"
+	}
+	s.setRevocation(w, r, &intentpb.SetRevocation{Revoked: true, Reason: order.Reason, By: callerOf(r)}, done)
 }
 
 func (s *operators) restoreIdentity(w http.ResponseWriter, r *http.Request) {
