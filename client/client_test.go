@@ -111,7 +111,7 @@ func TestAnotherServerIsAsked(t *testing.T) {
 	for name, call := range calls {
 		for fault, first := range map[string]*server{
 			"unavailable": newServer(t, unavailable), "busy": newServer(t, refuse(apierrors.NewTooManyRequestsError("busy"))),
-			"down": newServer(t, center),
+			"down": newServer(t, center), "without the issuer": newServer(t, refuse(apierrors.NewUnauthorized("unknown issuer"))),
 		} {
 			if fault == "down" {
 				first.Close()
@@ -127,6 +127,29 @@ func TestAnotherServerIsAsked(t *testing.T) {
 				t.Errorf("%s: the server that is %s was asked %d times, want the one that answered to be preferred", name, fault, n)
 			}
 		}
+	}
+}
+
+func TestUnauthorizedIsFinalUnlessAnotherServerAnswers(t *testing.T) {
+	refusing, dead := newServer(t, refuse(apierrors.NewUnauthorized("expired"))), newServer(t, hangUp)
+	_, err := newTestClient(t, time.Minute, refusing, dead).Centers().Create(t.Context(), hzA(), metav1.CreateOptions{})
+	if !errors.Is(err, ErrOutcomeUnknown) {
+		t.Errorf("a write that the second server may have applied: got %v", err)
+	}
+	_, err = newTestClient(t, time.Minute, refusing, dead).Rights(t.Context())
+	if !apierrors.IsUnauthorized(err) || refusing.requests.Load() != 2 {
+		t.Errorf("got %v after %d requests, want Unauthorized and one request for each call", err, refusing.requests.Load())
+	}
+	var elected atomic.Bool
+	electing := newServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if elected.Swap(true) {
+			center(w, r)
+		} else {
+			refuse(apierrors.NewServiceUnavailable("no leader"))(w, r)
+		}
+	})
+	if _, err := newTestClient(t, time.Minute, refusing, electing).Centers().Get(t.Context(), "hz-a", metav1.GetOptions{}); err != nil {
+		t.Errorf("during an election: %v", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,15 +105,24 @@ func (e ending) Stop() {
 }
 
 // rounds calls ask for all endpoints in turn, with growing pauses between rounds, until ask returns a final result or ctx ends.
+//
+// One server may refuse a credential that the others accept, for example if it lacks the issuer's keys. So Unauthorized is final only after
+// a round in which no server gave another answer.
 func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err error)) error {
 	retry := backoff.Backoff{First: firstPause, Longest: longestPause}
 	var last error
 	worth := 0
 	for {
 		first := int(c.preferred.Load())
+		var refused error
+		answered := false
 		for i := range c.endpoints {
 			n := (first + i) % len(c.endpoints)
 			again, err := ask(c.endpoints[n])
+			if apierrors.IsUnauthorized(err) {
+				refused = cmp.Or(refused, err)
+				continue
+			}
 			if !again {
 				if err == nil {
 					c.preferred.Store(int64(n))
@@ -122,11 +132,15 @@ func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err
 			if w := usefulness(err); w >= worth {
 				last, worth = fmt.Errorf("%s: %w", c.endpoints[n].url, err), w
 			}
+			answered = answered || errors.As(err, new(apierrors.APIStatus))
 			if ctx.Err() != nil {
-				return noServer(ctx, last)
+				break
 			}
 		}
-		if !backoff.Sleep(ctx, backoff.Jitter(retry.Next(), 0.5, 1)) {
+		if refused != nil && !answered {
+			return refused
+		}
+		if ctx.Err() != nil || !backoff.Sleep(ctx, backoff.Jitter(retry.Next(), 0.5, 1)) {
 			return noServer(ctx, last)
 		}
 	}
