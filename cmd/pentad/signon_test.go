@@ -49,9 +49,9 @@ spec: {members: [{group: "oidc:sre", roles: [admin]}]}
 // signOnDesk is a user's directory and browser, with a provider and a server process.
 type signOnDesk struct {
 	*testing.T
-	dir, api, console string
-	provider          *signontest.Provider
-	browser           *http.Client
+	dir, api, admin, console string
+	provider                 *signontest.Provider
+	browser                  *http.Client
 	// secrets must not appear in the server's logs.
 	secrets []string
 }
@@ -59,13 +59,13 @@ type signOnDesk struct {
 func newSignOnDesk(t *testing.T) *signOnDesk {
 	suite.Need(t, suite.Command("kubectl", "kubectl 1.24 or later, or build tools/kubectl"))
 	console := loopback.Address(t)
-	d := &signOnDesk{T: t, dir: t.TempDir(), api: loopback.Address(t), console: "https://" + console}
+	d := &signOnDesk{T: t, dir: t.TempDir(), api: loopback.Address(t), admin: loopback.Address(t), console: "https://" + console}
 	if dir, err := os.MkdirTemp("/dev/shm", "pentad-sign-on"); err == nil { // a server ends if a busy disk stalls
 		d.dir = dir
 		t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	}
 	d.provider = signontest.Start(t, d.console+"/callback")
-	d.write("server.yaml", fmt.Sprintf(signOnServer, loopback.Address(t), loopback.Address(t), d.api, loopback.Address(t), console, d.provider.Issuer, d.provider.CA))
+	d.write("server.yaml", fmt.Sprintf(signOnServer, loopback.Address(t), loopback.Address(t), d.api, d.admin, console, d.provider.Issuer, d.provider.CA))
 	d.write("sso.pem", "\ufeff"+strings.ReplaceAll(d.provider.CA, "\n", "\r\n"))
 	d.write("roles.yaml", signOnRoles)
 	d.prints("pentad certs init --domain pentad.example server.yaml", "certs/server/a")
@@ -174,8 +174,8 @@ func (d *signOnDesk) login(flags string) {
 	}
 }
 
-// expire marks the saved token as expired.
-func (d *signOnDesk) expire() {
+// expire marks the saved token as expired, and returns the name of its file.
+func (d *signOnDesk) expire() string {
 	files, _ := filepath.Glob(filepath.Join(d.dir, "pentad/tokens/*.json"))
 	if info, err := os.Stat(strings.Join(files, " ")); err != nil || info.Mode() != 0o600 {
 		d.Fatalf("want one private file of tokens, got %q: %v", files, err)
@@ -186,6 +186,7 @@ func (d *signOnDesk) expire() {
 	tokens.Expires = time.Now()
 	data, _ := json.Marshal(tokens)
 	d.write(name, string(data))
+	return name
 }
 
 func TestLoginServesKubectlAndPentad(t *testing.T) {
@@ -199,6 +200,7 @@ func TestLoginServesKubectlAndPentad(t *testing.T) {
 	d.prints("pentad doctor -o json", "has saved the current keys")
 
 	d.expire()
+	before := d.provider.Refreshes.Load()
 	var together sync.WaitGroup
 	for range 4 {
 		together.Go(func() {
@@ -207,20 +209,26 @@ func TestLoginServesKubectlAndPentad(t *testing.T) {
 			}
 		})
 	}
-	if together.Wait(); d.provider.Refreshes.Load() != 1 {
-		t.Errorf("got %d renewals, want 1", d.provider.Refreshes.Load())
+	if together.Wait(); d.provider.Refreshes.Load() != before+1 {
+		t.Errorf("got %d renewals, want 1", d.provider.Refreshes.Load()-before)
 	}
 
+	file := d.expire()
+	copied := d.read(file)
 	d.prints("pentad logout", "deleted")
 	d.prints("kubectl get estates", "you are not signed in")
+	d.write(file, copied)
+	d.prints("pentad status", "can't be renewed: the provider refuses")
 	d.login("--device")
 
 	d.provider.Down.Store(true)
 	d.prints("pentad doctor", "last known keys")
+	d.shows(d.open("GET", "http://"+d.admin+"/metrics"), fmt.Sprintf("pentad_server_issuer_keys{issuer=%q} 1", d.provider.Issuer))
 	d.expire()
 	for _, line := range []string{"kubectl get estates", "pentad status", "pentad login"} {
 		d.prints(line, "personal certificate")
 	}
+	d.prints("pentad logout", "(?s)deleted.*Warning: a copy")
 	const personal = "kubectl get estates -o name --kubeconfig certs/operator/alice@bank.example/kubeconfig"
 	d.prints("pentad certs issue operator alice@bank.example --group oidc:sre", "made for")
 	d.prints(personal, "estate.pentad.dev/estate")

@@ -32,6 +32,8 @@ type bearer struct {
 	// user is nil if the token is refused, and refusal then says why.
 	user    user.Info
 	refusal string
+	// unverifiable says that this server lacks the issuer or its keys, so a new token would not help.
+	unverifiable bool
 	// key ends when the issuer withdraws the key that signed the token.
 	key context.Context
 }
@@ -67,7 +69,11 @@ func verifyTokens(trusted issuers, codecs serializer.CodecFactory, next http.Han
 		if err != nil {
 			b.refusal = fmt.Sprintf("%.600s", strings.ReplaceAll(err.Error(), "oidc: ", ""))
 			next.ServeHTTP(discardingWriter(w.Header()), r.WithContext(ctx)) // audits and counts the refusal
-			message := fmt.Sprintf("the token is refused: %s. For a new one, run pentad login; %s", b.refusal, signon.WayIn)
+			remedy := "For a new one, run pentad login"
+			if b.unverifiable {
+				remedy = "Try another server, which pentad context names"
+			}
+			message := fmt.Sprintf("the token is refused: %s. %s; %s", b.refusal, remedy, signon.WayIn)
 			responsewriters.ErrorNegotiated(apierrors.NewUnauthorized(message), codecs, v1alpha1.GroupVersion, w, r)
 			return
 		}
@@ -86,6 +92,7 @@ func (all issuers) verify(ctx context.Context, token string) (_ user.Info, expir
 	}
 	issuer := all[claims.Issuer]
 	if issuer == nil {
+		bearerOf(ctx).unverifiable = true
 		return nil, expires, fmt.Errorf("%.200q is not among this server's issuers", claims.Issuer)
 	}
 	response, ok, err := issuer.AuthenticateToken(ctx, token)

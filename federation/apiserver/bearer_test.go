@@ -89,7 +89,7 @@ func TestTokensNameTheirUserOrAreRefusedWithAReason(t *testing.T) {
 		"changed":            {changed[0] + "." + payload + "." + changed[2], "401", "has signed it"},
 		"another's key":      {other.Token(map[string]any{"iss": p.Issuer}), "401", "has signed it"},
 		"another audience":   {with("aud", "wiki"), "401", "expected audience"},
-		"without the slash":  {with("iss", strings.TrimSuffix(p.Issuer, "/")), "401", "not among this server's issuers"},
+		"without the slash":  {with("iss", strings.TrimSuffix(p.Issuer, "/")), "401", "not among this server's issuers. Try another server"},
 		"unverified email":   {with("email_verified", false), "401", "email not verified"},
 		"no username":        {with("email", ""), "401", "claimMappings.username"},
 		"can't be revoked":   {with("email", "a/b"), "401", "no space or slash"},
@@ -125,6 +125,23 @@ func TestWrongIssuersAreRefusedByField(t *testing.T) {
 	} {
 		if err := ValidateIssuers(parseIssuers(t, text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestOnlyRulesChangeTheDigestOfAnIssuer(t *testing.T) {
+	const base = "- {issuer: {audiences: [a, b]}, claimMappings: {username: {claim: email}, groups: {claim: teams}}}"
+	rules := func(text string) string { return TrustedIssuer{Issuer: parseIssuers(t, text)[0]}.Rules() }
+	for change, same := range map[[2]string]bool{
+		{"[a, b]", "[b, a], discoveryURL: near, certificateAuthority: own"}: true,
+		{"teams", "teams, prefix: 'oidc:'"}:                                 true,
+		{"[a, b]", "[a]"}:                                                   false,
+		{"email", "sub"}:                                                    false,
+		{"teams", "roles"}:                                                  false,
+		{"}}}", "}}, claimValidationRules: [{claim: acr}]}"}:                false,
+	} {
+		if got := rules(strings.Replace(base, change[0], change[1], 1)) == rules(base); got != same {
+			t.Errorf("%q: the digests are equal: %t, want %t", change, got, same)
 		}
 	}
 }

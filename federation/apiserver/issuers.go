@@ -2,9 +2,12 @@ package apiserver
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	library "k8s.io/apiserver/pkg/apis/apiserver"
@@ -27,6 +30,14 @@ type Issuer = libraryv1.JWTAuthenticator
 type TrustedIssuer struct {
 	Issuer Issuer
 	Keys   *signon.Keys
+}
+
+// Rules returns a digest of the fields that decide which tokens are accepted, and whom they name. The way to the provider is not among them.
+func (t TrustedIssuer) Rules() string {
+	rules := forLibrary(t.Issuer)
+	rules.Issuer = library.Issuer{Audiences: slices.Sorted(slices.Values(rules.Issuer.Audiences))}
+	data, _ := json.Marshal(rules) // it has only strings
+	return fmt.Sprintf("%.8x", sha256.Sum256(data))
 }
 
 // ValidateIssuers reports every invalid field of a server's list of issuers.
@@ -90,7 +101,9 @@ type keySet struct{ keys *signon.Keys }
 
 // VerifySignature implements the library's KeySet.
 func (k keySet) VerifySignature(ctx context.Context, token string) (payload []byte, err error) {
-	payload, bearerOf(ctx).key, err = k.keys.Verify(ctx, token)
+	b := bearerOf(ctx)
+	payload, b.key, err = k.keys.Verify(ctx, token)
+	b.unverifiable = errors.Is(err, signon.ErrKeysUnknown)
 	return payload, err
 }
 

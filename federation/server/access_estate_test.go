@@ -150,6 +150,8 @@ func (e *tenantEstate) tryVerb(group, verb, resource, kind, tenant string, want 
 	for line, body := range requests {
 		if want {
 			line += "&dryRun=All"
+		} else {
+			e.do(group, line+"&dryRun=All", body).is(http.StatusForbidden, "")
 		}
 		r := e.do(group, line, body)
 		// The object exists, another one needs it, or it isn't ready for the decision. These answers come after authorization.

@@ -62,8 +62,11 @@ func (s *Server) checkup(ctx context.Context) checkup.Server {
 	for i, issuer := range s.issuers {
 		probes.Go(func() {
 			err := issuer.Keys.Refresh(ctx)
-			c.Issuers[i] = checkup.Issuer{URL: issuer.Keys.Issuer(), Keys: issuer.Keys.Len(), Error: checkup.Text(err)}
+			c.Issuers[i] = checkup.Issuer{URL: issuer.Keys.Issuer(), Keys: issuer.Keys.Len(), Age: issuer.Keys.Age(), Error: checkup.Text(err), Rules: issuer.Rules()}
 		})
+	}
+	if s.console != nil {
+		probes.Go(func() { c.ConsoleError = checkup.Text(s.console.Client.Refusal(ctx)) })
 	}
 	c.Disk = checkup.MeasureDisk(s.config.DataDir)
 	probes.Wait()

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/apiserver"
 )
 
 // thereWithin is how recently the leader must have heard a voter to count it as up: some heartbeats.
@@ -227,6 +228,28 @@ func bit(is bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+var (
+	gaugeIssuerKeys = number("server_issuer_keys", "Keys with which the server verifies an issuer's tokens.", "issuer")
+	gaugeIssuerAge  = number("server_issuer_keys_age_seconds", "Time since the server last fetched and saved an issuer's keys.", "issuer")
+)
+
+type issuerMetrics []apiserver.TrustedIssuer
+
+// Describe implements prometheus.Collector.
+func (issuerMetrics) Describe(out chan<- *prometheus.Desc) {
+	out <- gaugeIssuerKeys
+	out <- gaugeIssuerAge
+}
+
+// Collect implements prometheus.Collector.
+func (m issuerMetrics) Collect(out chan<- prometheus.Metric) {
+	for _, issuer := range m {
+		keys := issuer.Keys
+		out <- prometheus.MustNewConstMetric(gaugeIssuerKeys, prometheus.GaugeValue, float64(keys.Len()), keys.Issuer())
+		out <- prometheus.MustNewConstMetric(gaugeIssuerAge, prometheus.GaugeValue, keys.Age().Seconds(), keys.Issuer())
+	}
 }
 
 // trailCopy collects these.

@@ -96,6 +96,9 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	if err = s.openSignOn(); err != nil {
 		return nil, err
 	}
+	if err = env.Metrics.Register(issuerMetrics(s.issuers)); err != nil {
+		return nil, err
+	}
 	return s, s.openAPI(s.backend)
 }
 

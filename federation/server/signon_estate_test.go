@@ -127,8 +127,26 @@ func TestTokensWorkThroughAFollowerUntilTheirUserIsRevoked(t *testing.T) {
 	}
 	bob := e.provider.Token(map[string]any{"email": "bob@bank.example"})
 	e.answers(t, bob, "GET centers", "200 OK")
-	check(t, os.WriteFile(strings.TrimSuffix(e.configs[e.at].Certificates.CA, "crt")+"deny", []byte("operator/bob@bank.example"), 0o600))
+	check(t, os.WriteFile(strings.TrimSuffix(e.configs[e.at].Certificates.CA, "crt")+"deny", []byte("operator/Bob@bank.example"), 0o600))
 	e.answers(t, bob, "GET centers", "file of denied identities")
+}
+
+func TestEveryUsernameCanBeRevokedAndRestored(t *testing.T) {
+	t.Parallel()
+	e := newSignOnEstate(t, 1)
+	admin := e.operator(0)
+	for typed, name := range map[string]string{
+		"o'brien@bank.example": "o'brien@bank.example", "auth0|1": "auth0|1", "li#EXT#@bank.example": "li#EXT#@bank.example",
+		`BANK\李`: `BANK\李`, "a%41?,;": "a%41?,;", "Erin@bank.example": "erin@Bank.example",
+	} {
+		token := e.provider.Token(map[string]any{"email": name})
+		_, err := admin.RevokeIdentity(t.Context(), "operator", typed, "left")
+		check(t, err)
+		e.answers(t, token, "GET centers", "revoked")
+		_, err = admin.RestoreIdentity(t.Context(), "operator", typed)
+		check(t, err)
+		e.answers(t, token, "GET centers", "200 OK")
+	}
 }
 
 func TestAWatchEndsWithItsToken(t *testing.T) {
@@ -151,6 +169,7 @@ func TestARestartWithoutTheProviderKeepsCurrentKeysButNoRotatedOne(t *testing.T)
 	e.start(0)
 	e.answers(t, current, "GET centers", "200 OK")
 	e.answers(t, old, "GET centers", "no known key has signed it")
+	e.answers(t, old, "GET centers", "Try another server")
 }
 
 func TestAWrongConsoleIsRefusedByField(t *testing.T) {

@@ -31,14 +31,19 @@ type Server struct {
 	// Clusters are those of Kubernetes.
 	Clusters []Cluster `json:"clusters"`
 	Issuers  []Issuer  `json:"issuers,omitempty"`
+	// ConsoleError is set if the provider refuses the console's client.
+	ConsoleError string `json:"consoleError,omitempty"`
 }
 
 // Issuer is the result of fetching and saving the keys of an OpenID Connect provider.
 type Issuer struct {
 	URL string `json:"url"`
 	// Keys counts the keys in use. After an Error, they may be old.
-	Keys  int    `json:"keys"`
-	Error string `json:"error,omitempty"`
+	Keys  int           `json:"keys"`
+	Age   time.Duration `json:"age"`
+	Error string        `json:"error,omitempty"`
+	// Rules is equal at servers that accept the same tokens under the same names.
+	Rules string `json:"rules"`
 }
 
 // Route is the result of a new connection to a port of another process.

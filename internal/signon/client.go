@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -127,6 +128,21 @@ func (c *Client) Device(ctx context.Context, show func(link, code string)) (Toke
 		return Tokens{}, fmt.Errorf("wait for the code to be entered: %w", c.explain(err, device.DeviceCode))
 	}
 	return tokensOf(answer, "")
+}
+
+// Refusal returns an error if the provider says that the client's ID or secret is wrong (RFC 6749, section 5.2). It asks with a refresh
+// token that doesn't exist. nil proves nothing, because the provider may be down, or look at the token first.
+func (c *Client) Refusal(ctx context.Context) error {
+	ctx, config, err := c.config(ctx)
+	if err == nil {
+		_, err = config.TokenSource(ctx, &oauth2.Token{RefreshToken: "pentad-doctor"}).Token()
+	}
+	refused, ok := errors.AsType[*oauth2.RetrieveError](err)
+	// Keycloak calls a wrong secret unauthorized_client. With status 400, that code only says that the client may not renew tokens.
+	if ok && (refused.ErrorCode == "invalid_client" || refused.ErrorCode == "unauthorized_client" && refused.Response.StatusCode == http.StatusUnauthorized) {
+		return c.explain(err, "")
+	}
+	return nil
 }
 
 // explain rewrites the library's errors, which may quote a whole answer and with it the secret that was sent.

@@ -30,6 +30,9 @@ const (
 	maxKeys   = 100
 )
 
+// ErrKeysUnknown means that a token may be valid, but this server can't tell.
+var ErrKeysUnknown = errors.New("no known key has signed it, and this server can't update the issuer's keys (see pentad doctor)")
+
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512,
 }
@@ -45,6 +48,8 @@ type Keys struct {
 	// keys is by ID and thumbprint. It is replaced, never changed.
 	keys map[string]*key
 	next *fetch
+	// updated is the time of the last successful fetch. The file's modification time keeps it over a restart.
+	updated time.Time
 }
 
 type key struct {
@@ -65,6 +70,10 @@ func OpenKeys(p *Provider, directory string, log *slog.Logger) *Keys {
 		provider: p, file: filepath.Join(directory, fmt.Sprintf("%x.json", sha256.Sum256([]byte(p.issuer)))),
 		log: log.With("issuer", p.issuer), wake: make(chan struct{}, 1), next: &fetch{done: make(chan struct{})},
 	}
+	k.updated = time.Now()
+	if info, err := os.Stat(k.file); err == nil {
+		k.updated = info.ModTime()
+	}
 	data, err := os.ReadFile(k.file)
 	if err == nil {
 		err = k.use(data)
@@ -80,6 +89,13 @@ func (k *Keys) Issuer() string { return k.provider.issuer }
 
 // Len returns the number of keys in use.
 func (k *Keys) Len() int { return len(k.current()) }
+
+// Age returns the time since the keys were last fetched and saved, or since OpenKeys if they never were.
+func (k *Keys) Age() time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return time.Since(k.updated)
+}
 
 func (k *Keys) current() map[string]*key {
 	k.mu.Lock()
@@ -140,7 +156,18 @@ func (k *Keys) fetch(ctx context.Context) error {
 	if err := k.use(data); err != nil {
 		return fmt.Errorf("%s: %w", d.Keys, err)
 	}
+	if err := k.save(data); err != nil {
+		return err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.updated = time.Now()
+	return nil
+}
+
+func (k *Keys) save(data []byte) (err error) {
 	if saved, _ := os.ReadFile(k.file); bytes.Equal(saved, data) {
+		_ = os.Chtimes(k.file, time.Time{}, time.Now()) // at worst, the keys seem older after a restart
 		return nil
 	}
 	if err = os.MkdirAll(filepath.Dir(k.file), 0o700); err == nil {
@@ -206,7 +233,7 @@ func (k *Keys) Verify(ctx context.Context, token string) (payload []byte, publis
 		return payload, by.published, nil
 	}
 	if err != nil { // the details are not for callers who aren't authenticated
-		return nil, nil, errors.New("no known key has signed it, and this server can't update the issuer's keys (see pentad doctor)")
+		return nil, nil, ErrKeysUnknown
 	}
 	return nil, nil, errors.New("none of the issuer's current keys has signed it")
 }

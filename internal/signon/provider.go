@@ -64,6 +64,7 @@ type discovery struct {
 	Authorization string   `json:"authorization_endpoint"`
 	Token         string   `json:"token_endpoint"`
 	Device        string   `json:"device_authorization_endpoint"`
+	Revocation    string   `json:"revocation_endpoint"`
 	Scopes        []string `json:"scopes_supported"`
 }
 
@@ -91,6 +92,10 @@ func (p *Provider) get(ctx context.Context, address string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return p.send(request)
+}
+
+func (p *Provider) send(request *http.Request) ([]byte, error) {
 	response, err := p.http.Do(request)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		return nil, fmt.Errorf("%w: give the provider's CA to servers as issuer.certificateAuthority, and to pentad login as --issuer-ca", err)
@@ -99,11 +104,11 @@ func (p *Provider) get(ctx context.Context, address string) ([]byte, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers with status %d", address, response.StatusCode)
+		return nil, fmt.Errorf("%s answers with status %d", request.URL, response.StatusCode)
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxDocument+1))
 	if len(data) > maxDocument {
-		return nil, fmt.Errorf("%s answers with more than 1 MiB", address)
+		return nil, fmt.Errorf("%s answers with more than 1 MiB", request.URL)
 	}
 	return data, err
 }

@@ -137,6 +137,37 @@ func TestOnlyAKeySetReplacesTheKeys(t *testing.T) {
 	}
 }
 
+func TestTheAgeOfKeysSurvivesARestart(t *testing.T) {
+	p, directory := signontest.Start(t), t.TempDir()
+	open := func() *Keys {
+		return OpenKeys(clientAt(t, p.Issuer, p.CA).Provider, directory, slog.New(slog.DiscardHandler))
+	}
+	check(t, open().fetch(t.Context()))
+	check(t, os.Chtimes(open().file, time.Time{}, time.Now().Add(-48*time.Hour)))
+	keys := open()
+	for _, down := range []bool{true, false} {
+		p.Down.Store(down)
+		err := keys.fetch(t.Context())
+		for _, age := range []time.Duration{keys.Age(), open().Age()} {
+			if old := age > 24*time.Hour; old != down {
+				t.Errorf("after a fetch with the result %v, the age is %s", err, age)
+			}
+		}
+	}
+}
+
+func TestOnlyAWrongSecretIsARefusalOfTheClient(t *testing.T) {
+	p := signontest.Start(t)
+	c := clientAt(t, p.Issuer, p.CA)
+	check(t, c.Refusal(t.Context()))
+	c.ID, c.Secret = signontest.ConfidentialID, signontest.ConfidentialSecret
+	check(t, c.Refusal(t.Context()))
+	c.Secret = "expired"
+	wantError(t, c.Refusal(t.Context()), "invalid_client")
+	p.Down.Store(true)
+	check(t, c.Refusal(t.Context()))
+}
+
 func TestClaimsSurviveEncoding(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

@@ -325,6 +325,13 @@ groups:
     annotations:
       summary: "The files of {{ $labels.instance }} lack records of the audit trail: see pentad audit verify"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#the-audit-trail-is-not-copied
+  - alert: PentadIssuerKeysStale
+    expr: pentad_server_issuer_keys == 0 or pentad_server_issuer_keys_age_seconds > 300
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has no current keys of {{ $labels.issuer }}: see pentad doctor"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-issuers-keys-are-stale
   - alert: PentadEntryNotReady
     expr: max(sum without (phase) (pentad_server_objects{kind="Entry",phase!="Written"})) > 0
     for: 2m

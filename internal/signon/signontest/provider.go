@@ -25,6 +25,9 @@ import (
 // The provider has one public client, and one user in one group.
 const ClientID, User, Group = "pentad", "alice@bank.example", "sre"
 
+// ConfidentialID names a second client, which must send ConfidentialSecret.
+const ConfidentialID, ConfidentialSecret = "console", "right"
+
 // Provider has a private CA, and an issuer with a slash at the end. Each refresh token works once.
 type Provider struct {
 	Server     *httptest.Server
@@ -44,6 +47,7 @@ func Start(t testing.TB, redirects ...string) *Provider {
 	p.Issuer = "https://" + p.Server.Listener.Addr().String() + "/"
 	p.Rotate()
 	clients := map[string]*storage.Client{ClientID: storage.NativeClient(ClientID, append(redirects, "http://127.0.0.1/callback")...)}
+	clients[ConfidentialID] = storage.WebClient(ConfidentialID, ConfidentialSecret, redirects...)
 	s := store{storage.NewStorageWithClients(storage.NewUserStore(p.Issuer), clients), p}
 	provider, err := op.NewProvider(&op.Config{
 		CodeMethodS256: true, GrantTypeRefreshToken: true,

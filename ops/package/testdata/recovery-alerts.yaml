@@ -53,3 +53,11 @@ tests:
   - {expr: &unarmed 'count(ALERTS{alertstate="firing",alertname="PentadRecoveryPlanUnarmed"})', eval_time: 14m, exp_samples: []}
   - {expr: *unarmed, eval_time: 15m, exp_samples: [{labels: '{}', value: 1}]}
   - {expr: *unarmed, eval_time: 16m, exp_samples: []}
+- interval: 1m
+  input_series:
+  - {series: 'pentad_server_issuer_keys{instance="new"}', values: 0x11 1}
+  - {series: 'pentad_server_issuer_keys_age_seconds{instance="cut"}', values: 0+60x11 0}
+  promql_expr_test:
+  - {expr: &keys 'count(ALERTS{alertstate="firing",alertname="PentadIssuerKeysStale"})', eval_time: 5m, exp_samples: [{labels: '{}', value: 1}]}
+  - {expr: *keys, eval_time: 11m, exp_samples: [{labels: '{}', value: 2}]}
+  - {expr: *keys, eval_time: 12m, exp_samples: []}

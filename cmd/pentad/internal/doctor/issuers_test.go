@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/internal/checkup"
 )
@@ -15,6 +16,8 @@ func TestAServerThatWouldRefuseTokensFails(t *testing.T) {
 	}{
 		"which other servers accept": {nil, true},
 		"publishes no key":           {[]checkup.Issuer{{URL: url}}, true},
+		"other rules":                {[]checkup.Issuer{{URL: url, Keys: 1, Rules: "other"}}, true},
+		"from 3h0m0s ago":            {[]checkup.Issuer{{URL: url, Error: "EOF", Keys: 1, Age: 3 * time.Hour}}, false},
 		"has no key":                 {[]checkup.Issuer{{URL: url, Error: "EOF"}}, true},
 		"last known keys":            {[]checkup.Issuer{{URL: url, Error: "EOF", Keys: 1}}, false},
 	} {
@@ -26,5 +29,13 @@ func TestAServerThatWouldRefuseTokensFails(t *testing.T) {
 		if err := writeReport(out, r); err != nil || !strings.Contains(out.String(), want) || (r.err() != nil) != c.fails {
 			t.Errorf("want %q, got %v, %v:\n%s", want, err, r.err(), out)
 		}
+	}
+}
+
+func TestAConsoleWhoseClientIsRefusedFails(t *testing.T) {
+	r := &report{}
+	r.issuers([]*asked{{name: "a", checkup: checkup.Server{ConsoleError: "invalid_client"}}})
+	if r.err() == nil {
+		t.Error("the report has no failure")
 	}
 }

@@ -75,13 +75,33 @@ func NewLogoutCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.save(cmd.Context(), signon.Tokens{}); err != nil {
-				return err
-			}
-			plain.Line(cmd.OutOrStdout(), "The saved tokens are deleted. Your session at %s goes on until you end it there.", a.issuer)
-			return nil
+			return a.signOut(cmd)
 		},
 	}
+}
+
+// signOut deletes the tokens before it calls the provider, which may be down.
+func (a *account) signOut(cmd *cobra.Command) error {
+	var refresh string
+	err := a.update(cmd.Context(), func(saved *signon.Tokens) error {
+		refresh, *saved = saved.Refresh, signon.Tokens{}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	plain.Line(cmd.OutOrStdout(), "The saved tokens are deleted. Your browser may still be signed in at %s.", a.issuer)
+	if refresh == "" {
+		return nil
+	}
+	c, err := a.client()
+	if err != nil {
+		return err
+	}
+	if err := c.Revoke(cmd.Context(), refresh); err != nil {
+		plain.Line(cmd.ErrOrStderr(), "Warning: a copy of the refresh token would work until you end your session at the provider: %v", err)
+	}
+	return nil
 }
 
 // again signs in for an existing kubeconfig.
@@ -113,7 +133,8 @@ func confirm(cmd *cobra.Command, api *client.Client) error {
 	}
 	plain.Line(cmd.OutOrStdout(), "Signed in as %s.", rights.User)
 	if !rights.Allow("list", "centers") {
-		plain.Line(cmd.OutOrStdout(), "You have no role yet: ask an admin to give one to a group that kubectl auth whoami lists.")
+		plain.Line(cmd.OutOrStdout(), "You have no role yet: ask an admin to give one to a group that kubectl auth whoami lists. "+
+			"If none begins with oidc:, the provider has sent no groups in the ID token.")
 	}
 	return nil
 }
