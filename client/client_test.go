@@ -140,6 +140,11 @@ func TestUnauthorizedIsFinalUnlessAnotherServerAnswers(t *testing.T) {
 	if !apierrors.IsUnauthorized(err) || refusing.requests.Load() != 2 {
 		t.Errorf("got %v after %d requests, want Unauthorized and one request for each call", err, refusing.requests.Load())
 	}
+	revoking := newServer(t, refuse(apierrors.NewUnauthorized("revoked")))
+	_, err = newTestClient(t, time.Minute, refusing, revoking).Rights(t.Context())
+	if !apierrors.IsUnauthorized(err) || !strings.HasSuffix(err.Error(), "expired; "+revoking.URL+" says: revoked") {
+		t.Errorf("got %v, want both reasons", err)
+	}
 	var elected atomic.Bool
 	electing := newServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if elected.Swap(true) {

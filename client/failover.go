@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"net"
 	"net/http/httptrace"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -120,7 +120,7 @@ func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err
 			n := (first + i) % len(c.endpoints)
 			again, err := ask(c.endpoints[n])
 			if apierrors.IsUnauthorized(err) {
-				refused = cmp.Or(refused, err)
+				refused = addRefusal(refused, c.endpoints[n].url, err)
 				continue
 			}
 			if !again {
@@ -144,6 +144,17 @@ func (c *Client) rounds(ctx context.Context, ask func(endpoint) (again bool, err
 			return noServer(ctx, last)
 		}
 	}
+}
+
+// addRefusal keeps each different reason, so that one server's missing issuer doesn't hide that the user is revoked.
+func addRefusal(earlier error, server string, err error) error {
+	switch {
+	case earlier == nil:
+		return err
+	case strings.Contains(earlier.Error(), err.Error()):
+		return earlier
+	}
+	return fmt.Errorf("%w; %s says: %w", earlier, server, err)
 }
 
 // usefulness ranks errors by their use for the caller. An answer of a server is the most useful, then a connection that failed,

@@ -150,7 +150,7 @@ func (e *tenantEstate) tryVerb(group, verb, resource, kind, tenant string, want 
 	for line, body := range requests {
 		if want {
 			line += "&dryRun=All"
-		} else {
+		} else if !strings.HasPrefix(line, "GET ") {
 			e.do(group, line+"&dryRun=All", body).is(http.StatusForbidden, "")
 		}
 		r := e.do(group, line, body)
