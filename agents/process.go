@@ -120,7 +120,7 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 		return nil, err
 	}
 	p.intent, err = intent.New(intent.Config{
-		Servers: p.servers(process.Spread), Dial: p.cut.Dialer(), Log: p.log, Metrics: metrics,
+		Cluster: config.Cluster, Servers: p.servers(process.Spread), Dial: p.cut.Dialer(), Log: p.log, Metrics: metrics,
 	})
 	if err != nil {
 		return nil, err

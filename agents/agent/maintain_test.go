@@ -53,7 +53,7 @@ func TestAFeedOfNoSourceThatServersHoldIsEmptied(t *testing.T) {
 	check(t, err)
 	server.set.Log(ghost).Resign()
 	m := newMember(t, s, server)
-	m.config.Intent, err = intent.New(intent.Config{Servers: []feed.Peer{server.peer}, Log: quiet})
+	m.config.Intent, err = intent.New(intent.Config{Cluster: cluster, Servers: []feed.Peer{server.peer}, Log: quiet})
 	check(t, err)
 	go m.config.Intent.Run(t.Context())
 	m.start()

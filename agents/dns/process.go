@@ -84,7 +84,7 @@ func (p *Process) assemble() (err error) {
 			return err
 		}
 	}
-	if p.intent, err = intent.New(intent.Config{Servers: servers, Log: p.log}); err != nil {
+	if p.intent, err = intent.New(intent.Config{Cluster: c.Cluster, Servers: servers, Log: p.log}); err != nil {
 		return err
 	}
 	p.catalog = mirror.New(mirror.Config{Cluster: c.Cluster, Dir: filepath.Join(p.dir.Path, "catalog"), Servers: servers, Log: p.log})

@@ -32,6 +32,8 @@ const patience = 500 * time.Millisecond
 
 // Config is what a Follower needs.
 type Config struct {
+	// Cluster is the agent's cluster. If it is set, the servers don't announce the feeds of other clusters.
+	Cluster string
 	// Servers are the federation's servers. The preferred ones come first.
 	Servers []feed.Peer
 	// Dial opens connections; nil: TCP.
@@ -74,8 +76,12 @@ func New(cfg Config) (*Follower, error) {
 		v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity,
 		model.KindShift, v1alpha1.KindRegistry, application.KindAssignment, entry.KindOrder, hook.KindOrder,
 	}, nil)
+	var prefixes []string
+	if cfg.Cluster != "" {
+		prefixes = []string{string(feed.IntentID), cfg.Cluster + "/"}
+	}
 	follower, err := feed.NewFollower(feed.FollowerConfig{
-		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience,
+		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience, Prefixes: prefixes,
 		Want:      func(id feed.ID) (feed.Filter, bool) { return wanted, id == feed.IntentID },
 		Validator: validate, Heartbeat: cfg.Heartbeat, Dialer: cfg.Dial, Log: cfg.Log, Metrics: cfg.Metrics,
 	})

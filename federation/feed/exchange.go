@@ -7,14 +7,23 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"pentad.dev/pentad/process/beat"
+)
+
+// A stream wakes once in busyInterval on average, and up to busyAfter times without a pause. A wake-up with its write to the
+// socket costs more than a change does, and a server pays for it once for each reader.
+const (
+	busyInterval = 10 * time.Millisecond
+	busyAfter    = 100
 )
 
 // errSilent ends a stream if nothing has arrived from the other end for too long.
 var errSilent = errors.New("nothing received")
 
 // exchange runs one half of a stream. One goroutine receives and handles messages. The caller's goroutine sends what
-// the half has to send as soon as possible, and calls beat once per heartbeat. The half's functions do their own
+// the half has to send as soon as busyInterval allows, and calls beat once per heartbeat. The half's functions do their own
 // locking.
 type exchange[In, Out any] struct {
 	recv func() (In, error)
@@ -68,6 +77,7 @@ func (x *exchange[In, Out]) transmit(ctx context.Context, start time.Time) error
 	defer due.Stop()
 	again := time.NewTimer(time.Hour)
 	defer again.Stop()
+	wakeups := rate.NewLimiter(rate.Every(busyInterval), busyAfter)
 	x.beat()
 	for {
 		for m, ok := x.next(); ok; m, ok = x.next() {
@@ -89,6 +99,7 @@ func (x *exchange[In, Out]) transmit(ctx context.Context, start time.Time) error
 		case err := <-x.failed:
 			return err
 		case <-x.wake:
+			time.Sleep(wakeups.Reserve().Delay())
 		case <-again.C:
 		case <-due.C:
 			if quiet := time.Since(start) - time.Duration(x.heard.Load()); quiet > silence(x.heartbeat) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/metadata"
 
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/process/beat"
@@ -26,6 +27,9 @@ type FollowerConfig struct {
 	// Want returns whether to follow a feed, and which part of it. It is called often, so it must be fast. If Want is
 	// nil, all feeds except IntentID are followed.
 	Want func(ID) (Filter, bool)
+	// Prefixes, if there are one to eight, ask the peers to announce only feeds whose IDs begin with one of them. Want must
+	// still refuse the others, because peers of earlier builds announce all feeds.
+	Prefixes []string
 	// Validator checks the records. It may be nil.
 	Validator Validator
 	// Patience is how long a copy may stay behind a position that a peer announced. After that the feed is also
@@ -187,6 +191,9 @@ func (f *Follower) stream(ctx context.Context, p *followed) error {
 		return err
 	}
 	defer conn.Close()
+	for _, prefix := range f.cfg.Prefixes {
+		ctx = metadata.AppendToOutgoingContext(ctx, prefixHeader, prefix)
+	}
 	stream, err := feedpb.NewFeedsClient(conn).Subscribe(ctx)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type PublisherConfig struct {
 	// Set holds the feeds. Those that this process writes (see Log.Begin) are published. Required.
 	Set *Set
 	// One lists servers, nearest first. The Publisher publishes to the nearest one that answers. While that server
-	// refuses a feed, the Publisher also uses the next ones.
+	// refuses a feed or is late, the Publisher also uses the next ones.
 	One []Peer
 	// Each lists relays. The Publisher publishes to all of them.
 	Each []Peer
@@ -175,7 +175,11 @@ func (p *Publisher) turn(ctx context.Context, peer *published, conn *grpc.Client
 	}
 }
 
-// stream publishes to a peer over one stream until it breaks.
+// firstAnswer is how long a server may take to answer a new stream before the next server is used too.
+const firstAnswer = 500 * time.Millisecond
+
+// stream publishes to a peer over one stream until it breaks. The next server is used well before a silent stream ends: the servers of
+// a region fail together, and readers would demote the writer's cluster while it waits for each of them.
 func (p *Publisher) stream(ctx context.Context, peer *published, conn *grpc.ClientConn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -202,14 +206,26 @@ func (p *Publisher) stream(ctx context.Context, peer *published, conn *grpc.Clie
 		}
 	}
 	x := half.exchange(stream.Recv, stream.Send, p.cfg.Heartbeat)
+	overdue := time.AfterFunc(firstAnswer, func() {
+		if peer.rank >= 0 {
+			p.succession.set(peer.rank, placeRefusing)
+		}
+	})
+	defer overdue.Stop()
 	recv := x.recv
 	x.recv = func() (*feedpb.ReceiverMessage, error) {
 		m, err := recv()
-		if err == nil && peer.connected() {
+		if err != nil {
+			return nil, err
+		}
+		overdue.Reset(silence(p.cfg.Heartbeat) / 2)
+		if peer.connected() {
 			p.cfg.Log.Info("publishing feeds to a peer", "peer", peer.peer.Name)
+		}
+		if peer.rank >= 0 && !p.succession.isComplete(peer.rank) {
 			p.updatePlace(peer)
 		}
-		return m, err
+		return m, nil
 	}
 	done, err := x.run(ctx)
 	cancel()

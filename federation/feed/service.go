@@ -115,8 +115,12 @@ func (s *Service) discardFuture(id ID) {
 // Subscribe serves a reader, and runs the sending half.
 func (s *Service) Subscribe(stream grpc.BidiStreamingServer[feedpb.ReceiverMessage, feedpb.SenderMessage]) error {
 	ctx := stream.Context()
-	allowed := map[ID]bool{}
+	in := newInbox()
+	wanted, allowed := interestOf(ctx, in), map[ID]bool{}
 	offers := func(l *Log) bool {
+		if !wanted.covers(l.id) {
+			return false
+		}
 		ok, known := allowed[l.id]
 		if !known {
 			ok = s.cfg.AuthorizeRead != nil && s.cfg.AuthorizeRead(ctx, l.id) == nil
@@ -124,9 +128,8 @@ func (s *Service) Subscribe(stream grpc.BidiStreamingServer[feedpb.ReceiverMessa
 		}
 		return ok
 	}
-	in := newInbox()
-	s.cfg.Set.addWatcher(in)
-	defer s.cfg.Set.removeWatcher(in)
+	s.cfg.Set.addWatcher(wanted)
+	defer s.cfg.Set.removeWatcher(wanted)
 	half := newSender(s.cfg.Set, in, offers)
 	half.plausible = s.plausible
 	if s.cfg.Withhold != nil {

@@ -25,7 +25,7 @@ type place uint8
 
 const (
 	placeDisconnected place = iota // not connected
-	placeRefusing                  // connected, but refuses a feed
+	placeRefusing                  // connected, but refuses a feed, or its answer is overdue
 	placeConnected                 // connected
 	placeComplete                  // connected, and has taken over every feed
 )

@@ -130,7 +130,7 @@ func (w *writer) drive(p *endpoint, center string, reports *feed.Log) (func(cont
 	if err != nil {
 		return nil, err
 	}
-	followed, err := intent.New(intent.Config{Servers: w.peers(center, w.id), Dial: p.dial, Log: w.log.With("agent", w.cluster)})
+	followed, err := intent.New(intent.Config{Cluster: w.cluster, Servers: w.peers(center, w.id), Dial: p.dial, Log: w.log.With("agent", w.cluster)})
 	if err != nil {
 		return nil, err
 	}
