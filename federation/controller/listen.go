@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
@@ -69,7 +70,10 @@ func (l *leadership) readReports(ctx context.Context) {
 func (l *leadership) storeReports(id feed.ID, batch feed.Batch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	defer l.wake()
+	// The report about a source changes with every endpoint, and no step of a switchover depends on it.
+	if batch.Reset || slices.ContainsFunc(batch.Records, func(r *feed.Record) bool { return r.Kind != model.KindSourceReport }) {
+		defer l.wake()
+	}
 	if l.reports == nil {
 		l.reports = map[feed.ID]map[string]report{}
 	}

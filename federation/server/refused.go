@@ -26,6 +26,13 @@ func (s *Core) refused() map[string]catalog.Refused {
 		return s.allowances.last
 	}
 	all := map[string]catalog.Refused{}
+	sources := map[string][]*feed.Log{}
+	for _, id := range s.feeds.IDs() {
+		cluster, source, _ := model.SplitFeedID(id)
+		if log, held := s.feeds.Get(id); held && source != model.ReportsSource {
+			sources[cluster] = append(sources[cluster], log)
+		}
+	}
 	for c := range s.machine.View().Lookup().Clusters() {
 		if c.Spec.Allow == nil {
 			continue
@@ -35,20 +42,15 @@ func (s *Core) refused() map[string]catalog.Refused {
 			s.log.Error("what a cluster may publish cannot be read", "cluster", c.Name, "error", err)
 			continue
 		}
-		all[c.Name] = bounds.Refused(func(yield func(*feed.Record) bool) { s.eachRecord(c.Name, yield) })
+		all[c.Name] = bounds.Refused(func(yield func(*feed.Record) bool) { eachRecord(sources[c.Name], yield) })
 	}
 	s.allowances.last, s.allowances.until = all, time.Now().Add(max(surveyHolds, surveyShare*time.Since(began)))
 	return all
 }
 
-// eachRecord calls yield with the records of a cluster's sources, until it returns false.
-func (s *Core) eachRecord(cluster string, yield func(*feed.Record) bool) {
-	for _, id := range s.feeds.IDs() {
-		of, source, _ := model.SplitFeedID(id)
-		log, held := s.feeds.Get(id)
-		if of != cluster || source == model.ReportsSource || !held {
-			continue
-		}
+// eachRecord calls yield with the records of some logs, until it returns false.
+func eachRecord(logs []*feed.Log, yield func(*feed.Record) bool) {
+	for _, log := range logs {
 		for r := range log.All() {
 			if !yield(r) {
 				return
