@@ -14,7 +14,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-applications bench-etcd fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated check-api verify e2e-tutorials clean check-go
 
 help: ## show this list
@@ -119,6 +119,10 @@ bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, bui
 	@mkdir -p $(BIN)
 	@$(GO) build -o $(BIN)/bench ./ops/bench
 	@exec $(BIN)/bench $(BENCHFLAGS)
+
+bench-estate: build ## measure 500 clusters with 2 million endpoints, and a tenth of that (Linux, 12 GB, 7 minutes; BENCHFLAGS=-h lists flags)
+	@$(GO) build -o $(BIN)/bench-estate ./ops/bench/estate
+	@exec $(BIN)/bench-estate -pentad $(PENTAD) $(BENCHFLAGS)
 
 e2e: build ## test real processes in network namespaces, under faults (SHORT=1 takes some minutes; KILLS=50 only measures elections)
 	@SHORT="$(SHORT)" KILLS="$(KILLS)" RUN="$(RUN)" tools/e2e.sh

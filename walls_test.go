@@ -118,7 +118,7 @@ var heavy = map[string][]string{
 	"k8s.io/client-go":                        {"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
 	"sigs.k8s.io/kubefed/pkg/controller":      {"federation/application/placement"},
 	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
-	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill"},
+	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill", "ops/bench/estate"},
 	"github.com/miekg/dns":                    {"agents/dns", "agents/internal/entries", "e2e-multicluster/bind"},
 	"github.com/spiffe/go-spiffe":             {"federation/identity"},
 	"github.com/prometheus/client_golang":     nil, // every package may have metrics
