@@ -14,8 +14,9 @@ import (
 	"pentad.dev/pentad/federation/tiers"
 )
 
-// readAtOnce limits the services whose endpoints are in memory at the same time.
-const readAtOnce = 2000
+// readAtOnce limits the services whose endpoints are in memory at the same time. Each read scans all records, so a large catalog is
+// read in maxReads larger parts.
+const readAtOnce, maxReads = 2000, 4
 
 // Presence names the clusters whose last reports have ready instances of a service.
 type Presence struct {
@@ -61,9 +62,8 @@ func (c *Census) Count(feeds *feed.Set, declared v1alpha1.Lookup) map[string]Pre
 			changed = append(changed, name)
 		}
 	}
-	slices.Sort(changed)
-	for some := range slices.Chunk(changed, readAtOnce) {
-		c.read(feeds, some, survey.Callers(declared))
+	for some := range slices.Chunk(changed, max(readAtOnce, len(hashes)/maxReads+1)) {
+		c.read(feeds, some, declared)
 	}
 	c.positions, c.hashes = positions, hashes
 	return c.services
@@ -106,13 +106,10 @@ func (c *Census) hash(logs map[feed.ID]*feed.Log, declared v1alpha1.Lookup) map[
 // placeKinds are the records of the intent that decide which endpoints count, and for which cell.
 var placeKinds = []string{v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindRegistry, model.KindLiveness}
 
-// read counts the services, whose names are sorted.
-func (c *Census) read(feeds *feed.Set, names []string, callers []tiers.From) {
-	all := survey.Read(feeds, func(string) bool { return false }, func(name string) bool {
-		_, wanted := slices.BinarySearch(names, name)
-		return wanted
-	})
-	anywhere := []tiers.From{{Gateways: true}}
+// read counts the services.
+func (c *Census) read(feeds *feed.Set, names []string, declared v1alpha1.Lookup) {
+	all := survey.ReadNamed(feeds, declared, func(string) bool { return false }, names...)
+	callers, anywhere := survey.Callers(declared), []tiers.From{{Gateways: true}}
 	for _, name := range names {
 		s, ok := all.Service(name)
 		if !ok || len(s.Ports) == 0 {

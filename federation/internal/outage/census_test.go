@@ -38,6 +38,10 @@ func newPublished() *published {
 	return p
 }
 
+func (p *published) PolicyOf(service string) (string, bool) {
+	return "near", service == "catalog" && len(p.policies) > 0
+}
+
 func (p *published) write(id feed.ID, whole []feed.Change) {
 	p.begun++
 	must(p.set.Log(id).Begin(p.begun, whole))
