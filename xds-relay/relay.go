@@ -30,6 +30,7 @@ import (
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/xds-relay/lrs"
 	"pentad.dev/pentad/xds-relay/members"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
@@ -56,6 +57,7 @@ type Relay struct {
 	loads     *loads
 
 	problemsGauge *prometheus.GaugeVec
+	plainCalls    plainCalls
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it leaves nothing open.
@@ -167,6 +169,7 @@ func (r *Relay) serveGRPC() {
 	r.upstream.Register(r.grpc)
 	r.xds.Register(r.grpc)
 	r.loads.server.Register(r.grpc)
+	lrs.GatewayLog{Authorize: r.onlyGateways, Service: render.LoggedService, Add: r.notePlainCall}.Register(r.grpc)
 	members.Register(r.grpc, r.upstream.Set())
 	permitpb.RegisterPermitsServer(r.grpc, r.permits.server)
 }

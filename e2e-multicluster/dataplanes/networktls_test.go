@@ -125,10 +125,14 @@ func (s *crossedShop) setTLS(mode v1alpha1.GatewayTLSMode, workload string) {
 	})
 }
 
-// shows waits until status, reason and message of the condition match a pattern.
-func (s *crossedShop) shows(pattern string) {
+// shows waits until status, reason and message of the condition match a pattern. It repeats the calls meanwhile, because relays get only
+// samples of them.
+func (s *crossedShop) shows(pattern string, calls ...attempt) {
 	s.Helper()
 	until(s.T, "the cluster has its condition", func() error {
+		for _, call := range calls {
+			call()
+		}
 		c, err := s.operator.Clusters().Get(s.ctx, servingCluster, metav1.GetOptions{})
 		if err != nil {
 			return err
@@ -168,7 +172,8 @@ func (s *crossedShop) switchTLSOn() {
 	withoutCertificate := s.requesting(nil, bare.egress, "GET /bare", "Host", "plain")
 	s.becomes("Prefer admits a caller without a certificate", unknown, withoutCertificate)
 	s.is("access rules don't", denied, s.requesting(nil, bare.egress, "GET /", "Host", "orders"))
-	s.shows(`False TLSUnsupported callers at relay \S+ have no known certificate, such as "bare":`)
+	s.shows(`False TLSUnsupported .*callers at relay \S+ have no known certificate, such as "bare":`)
+	s.shows(`False TLSUnsupported .*127.0.0.1 called \S+ without a certificate`, withoutCertificate)
 	s.logs(`"would be denied".*"/bare".*"plain"`)
 	s.logs(`"denied".*"ACCESS_DENIED".*"orders`)
 
@@ -183,6 +188,7 @@ func (s *crossedShop) switchTLSOn() {
 
 func (s *crossedShop) checkStrangers() {
 	s.is("no TLS", uncertified, s.atGateway(nil, "plain"))
+	s.shows(`False TLSUnsupported 127.0.0.1 called plain without a certificate`, s.atGateway(nil, "plain")) // no relay knows this caller
 	s.is("TLS without a certificate", "no answer", s.atGateway(&identity.Files{}, "plain"))
 	s.is("a certificate of another CA", "no answer", s.atGateway(s.issueOutside(), "plain"))
 	s.is("a load balancer's check", "", s.requesting(nil, s.gateway.egress, "GET /.pentad/ready"))

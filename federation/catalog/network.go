@@ -29,6 +29,12 @@ func (c *Catalog) GatewayTLS() map[string]GatewayTLS {
 	return all
 }
 
+// HasGateways reports whether a cluster has spec.gateways.
+func (c *Catalog) HasGateways(cluster string) bool {
+	declared := c.intent.clusters[cluster].message
+	return declared != nil && len(declared.bounds.gateways) > 0
+}
+
 // OnlyCluster returns the cluster of a center, or an empty string unless the center has exactly one.
 func (c *Catalog) OnlyCluster(center string) (only string) {
 	for name := range c.intent.clusters {

@@ -54,3 +54,30 @@ func TestGatewaysAreSecuredOnlyOnEvidence(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichReportsShowAFaultOfGateways(t *testing.T) {
+	none, fit, unfit := load.GatewayReport{Counted: true}, load.GatewayReport{Gateways: []string{"g"}}, load.GatewayReport{Unfit: []string{"expired"}}
+	for name, c := range map[string]struct {
+		network string
+		mode    v1alpha1.GatewayTLSMode
+		reports []load.GatewayReport
+		want    bool
+	}{
+		"no gateway":               {"cloud", "", []load.GatewayReport{none, none}, true},
+		"no other network":         {"", "", []load.GatewayReport{none}, false},
+		"an old relay":             {"cloud", "", []load.GatewayReport{none, {}}, false},
+		"a gateway at one relay":   {"cloud", "", []load.GatewayReport{none, fit}, false},
+		"unfit, and TLS is unused": {"cloud", v1alpha1.GatewayTLSAccept, []load.GatewayReport{unfit}, false},
+		"unfit, and TLS is used":   {"cloud", v1alpha1.GatewayTLSPrefer, []load.GatewayReport{fit, unfit}, true},
+	} {
+		a := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
+		a.Spec.Network, a.Spec.Gateways = c.network, []v1alpha1.ClusterGateway{{Address: "10.0.0.1"}}
+		if c.mode != "" {
+			a.Spec.GatewayTLS = &v1alpha1.ClusterGatewayTLS{Mode: c.mode}
+		}
+		got := survey.Gateways{"a": c.reports}.Faults(networkedClusters{all: []*v1alpha1.Cluster{a, {}}})
+		if (got["a"] != "") != c.want {
+			t.Errorf("%s: got %v, want a fault: %t", name, got, c.want)
+		}
+	}
+}

@@ -15,13 +15,18 @@ type GatewayTLS struct {
 type GatewayReport struct {
 	// Relay is CLUSTER/NAME. The reader takes it from the name of the feed.
 	Relay string `json:"-"`
+	// Counted says that the relay has looked for gateways, as it does if its cluster has spec.gateways.
+	Counted bool `json:"counted,omitempty"`
 	// Delivered has the settings that the data planes have acknowledged, by cluster.
 	Delivered map[string]GatewayTLS `json:"delivered,omitempty"`
 	// Gateways names the network gateways that follow the settings of the relay's cluster. Unfit says why the others can't.
+	// Without settings, no identity is right, so all gateways are in Unfit.
 	Gateways []string `json:"gateways,omitempty"`
 	Unfit    []string `json:"unfit,omitempty"`
 	// Uncertified names the first callers that have no certificate.
 	Uncertified []string `json:"uncertified,omitempty"`
+	// PlainCall describes a recent call that reached a gateway without a certificate.
+	PlainCall string `json:"plainCall,omitempty"`
 }
 
 // SetGatewayReport replaces the report in the feed.

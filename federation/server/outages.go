@@ -57,7 +57,7 @@ func (s *Core) outages(declared v1alpha1.Lookup) *answers.Outages {
 	facts := outage.Facts{
 		Declared: declared, Now: time.Now(), Up: time.Duration(hearing.GetUpMs()) * time.Millisecond, Leaderless: s.leaderless.duration(),
 		Silence: map[string]time.Duration{}, Stores: s.evidence(declared), Drivers: s.primaryReports(declared), Load: s.loads.Live(),
-		Unserved: s.serving().ByService(),
+		Unserved: s.serving().ByService(), Gateways: s.networkGateways().Faults(declared),
 		Advice: func(dead []string) (string, []string) {
 			return readiness.Advice(recoveryEstate(s.machine.View()), dead)
 		},

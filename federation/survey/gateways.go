@@ -41,6 +41,9 @@ func (g Gateways) Troubles(lookup v1alpha1.Lookup, c *v1alpha1.Cluster) (reason 
 				unknown = append(unknown, fmt.Sprintf("relay %s has not confirmed mode %s: see `pentad status` and `pentad relay clients`", r.Relay, want.Mode))
 			case own:
 				gateways, unfit = append(gateways, r.Gateways...), append(unfit, r.Unfit...)
+				if r.PlainCall != "" && c.Spec.GatewayTLS.Mode != v1alpha1.GatewayTLSAccept {
+					unfit = append(unfit, r.PlainCall)
+				}
 			case len(r.Uncertified) > 0:
 				unfit = append(unfit, fmt.Sprintf("callers at relay %s have no known certificate, such as %s: "+
 					"print their bootstraps again with --cert, or upgrade their sidecars", r.Relay, strings.Join(r.Uncertified, ", ")))
@@ -61,6 +64,33 @@ func (g Gateways) Troubles(lookup v1alpha1.Lookup, c *v1alpha1.Cluster) (reason 
 		return v1alpha1.ReasonTLSOptional, []string{fmt.Sprintf("mode %s is in force: the gateways still take calls without a certificate", want.Mode)}
 	}
 	return "", nil
+}
+
+// Faults returns, by cluster, why calls from other networks may fail at its gateways.
+func (g Gateways) Faults(lookup v1alpha1.Lookup) map[string]string {
+	faults, networks := map[string]string{}, map[string]bool{}
+	for c := range lookup.Clusters() {
+		networks[c.Spec.Network] = true
+		reports := g[c.Name]
+		if len(c.Spec.Gateways) == 0 || len(reports) == 0 {
+			continue
+		}
+		var unfit []string
+		absent := true
+		for _, r := range reports {
+			unfit = append(unfit, r.Unfit...)
+			absent = absent && r.Counted && len(r.Gateways)+len(r.Unfit) == 0
+		}
+		if tls := c.Spec.GatewayTLS; len(unfit) > 0 && tls != nil && tls.Mode != v1alpha1.GatewayTLSAccept {
+			faults[c.Name] = slices.Min(unfit)
+		} else if absent {
+			faults[c.Name] = "no gateway is connected to the relays that report"
+		}
+	}
+	if len(networks) < 2 {
+		return nil
+	}
+	return faults
 }
 
 // leastGateways returns how many gateways a cluster must have. Each may have an address of both IP families.

@@ -1,8 +1,10 @@
 package render
 
 import (
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
@@ -11,6 +13,8 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	logdatav3 "github.com/envoyproxy/go-control-plane/envoy/data/accesslog/v3"
+	grpclogv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/grpc/v3"
 	streamv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/stream/v3"
 	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
 	rbacfilterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
@@ -117,7 +121,7 @@ func (v View) listenerWithTLS(name string) (Resource, error) {
 	if err != nil {
 		return Resource{}, err
 	}
-	checksErr := errors.Join(c.admit(manager), c.explainRefusals(manager))
+	checksErr := errors.Join(c.admit(manager), c.explainRefusals(manager), reportPlainCalls(manager))
 	plain, secure := c.chain(), c.chain()
 	listener, listenerErr := newOpenListener(name, c.at, manager, plain)
 	common := v.envoyTLS([]string{everyWorkload})
@@ -182,6 +186,32 @@ func (c crossing) explainRefusals(manager *hcmv3.HttpConnectionManager) error {
 		}
 	}
 	return nil
+}
+
+// reportPlainCalls sends the relay the calls that lack a certificate while callers should have one.
+func reportPlainCalls(manager *hcmv3.HttpConnectionManager) error {
+	log, err := pack(&grpclogv3.HttpGrpcAccessLogConfig{
+		AdditionalRequestHeadersToLog: []string{headerService},
+		CommonConfig: &grpclogv3.CommonGrpcAccessLogConfig{
+			LogName: "plain-calls", TransportApiVersion: corev3.ApiVersion_V3,
+			GrpcService: &corev3.GrpcService{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: relaysCluster}}},
+		},
+	})
+	strangers := &accesslogv3.OrFilter{Filters: []*accesslogv3.AccessLogFilter{deniedBy("admission.shadow"), deniedBy("admission.enforced")}}
+	plain := &accesslogv3.AndFilter{Filters: []*accesslogv3.AccessLogFilter{
+		{FilterSpecifier: &accesslogv3.AccessLogFilter_OrFilter{OrFilter: strangers}}, whenTrue("!connection.mtls"),
+	}}
+	manager.AccessLog = append(manager.AccessLog, &accesslogv3.AccessLog{
+		Name: "envoy.access_loggers.http_grpc", ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: log},
+		Filter: &accesslogv3.AccessLogFilter{FilterSpecifier: &accesslogv3.AccessLogFilter_AndFilter{AndFilter: plain}},
+	})
+	return err
+}
+
+// LoggedService returns the service that a request in a network gateway's log names. The service may not exist.
+func LoggedService(request *logdatav3.HTTPRequestProperties) string {
+	service, _, _ := strings.Cut(cmp.Or(request.GetRequestHeaders()[headerService], request.GetAuthority()), ":")
+	return service
 }
 
 // deniedBy selects the requests that a set of rules doesn't allow.

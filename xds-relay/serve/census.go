@@ -4,6 +4,9 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
 )
 
 // DataPlane names a client. It may have several streams: gRPC clients have one for each target.
@@ -55,7 +58,27 @@ type Caller struct {
 	View string
 	// Certified is the result of Config.Certified. Behind is as in Census. Refuses says that a Refusal of the stream holds.
 	Certified, Behind, Refuses bool
+	// Since is when the stream began. Expires is when the certificate of its connection ends, or zero without TLS.
+	Since, Expires time.Time
+
+	stream *stream
 }
+
+// expires returns the earliest expiry among the certificates with which the client connected.
+func (st *stream) expires() (first time.Time) {
+	if p, ok := peer.FromContext(st.grpc.Context()); ok {
+		info, _ := p.AuthInfo.(credentials.TLSInfo)
+		for _, cert := range info.State.PeerCertificates {
+			if first.IsZero() || cert.NotAfter.Before(first) {
+				first = cert.NotAfter
+			}
+		}
+	}
+	return first
+}
+
+// Disconnect closes the caller's connection, if it was made with Credentials.
+func (c Caller) Disconnect() { c.stream.server.door.turnAway(c.stream.grpc.Context()) }
 
 // Callers is like Census, with an entry for each stream.
 func (s *Server) Callers(flushed time.Time) (all []Caller) {
@@ -63,7 +86,8 @@ func (s *Server) Callers(flushed time.Time) (all []Caller) {
 		st.mu.Lock()
 		if st.core != nil {
 			if uses, lacks := st.core.census(flushed); uses {
-				all = append(all, Caller{DataPlane{st.identity, st.node}, st.view, st.certified, lacks, len(st.core.refusals(st.node)) > 0})
+				refuses := len(st.core.refusals(st.node)) > 0
+				all = append(all, Caller{DataPlane{st.identity, st.node}, st.view, st.certified, lacks, refuses, st.since, st.expires(), st})
 			}
 		}
 		st.mu.Unlock()

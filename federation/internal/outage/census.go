@@ -23,6 +23,8 @@ type Presence struct {
 	Clusters []string
 	// Cells has the clusters of each cell instead, if the service has units.
 	Cells map[string][]string
+	// BehindGateways has the clusters whose network gateways carry a port of the service.
+	BehindGateways []string
 	// Unserved says which callers a policy leads to no ready instance.
 	Unserved string
 	// Vacant says that no cluster lists an instance in any state, and that none is withdrawn.
@@ -127,6 +129,7 @@ func (c *Census) read(feeds *feed.Set, names []string, declared v1alpha1.Lookup)
 		default:
 			p.Clusters = readyIn(s, s.Clusters, nil, anywhere)
 		}
+		p.BehindGateways = behindGateways(s)
 		c.services[name] = p
 	}
 }

@@ -43,6 +43,8 @@ type Facts struct {
 	Load    load.Live
 	// Unserved has, by service, what relays can't give their data planes, the worst first.
 	Unserved map[string][]survey.Problem
+	// Gateways is the result of survey.Gateways.Faults.
+	Gateways map[string]string
 	// Advice is readiness.Advice: how a RecoveryPlan leaves some dead centers, and what it leaves behind. It may be nil.
 	Advice func(dead []string) (advice string, left []string)
 }
@@ -77,7 +79,7 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 	found.Vacant = w.vacancies.settled(f.Services, f.Now)
 	ofStores := f.ofStores()
 	since := map[subject]time.Time{}
-	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant))
+	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant), f.ofGateways())
 	w.doubtOldFailures(all, f.Now)
 	for _, o := range all {
 		key := subject{o.Kind, o.Name, o.Unit}

@@ -79,6 +79,10 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 			e.fail("catalog", "", "b1", 40)
 		}, "service catalog CallsFail", "40 % of the calls from b1 fail"},
 		"a service without instances": {func(e *estate) { e.facts.Services["catalog"] = Presence{} }, "service catalog NoReadyInstance", "service show catalog"},
+		"a service behind faulty gateways": {func(e *estate) {
+			e.facts.Services["catalog"] = Presence{Clusters: []string{"a2"}, BehindGateways: []string{"a1", "a2"}}
+			e.facts.Gateways = map[string]string{"a2": "revoked"}
+		}, "service catalog GatewaysFail?", "in cluster a2: revoked"},
 		"a service of a lost center": {func(e *estate) {
 			e.facts.Services["catalog"] = Presence{Clusters: []string{"a2"}}
 			e.freeze(time.Minute, "a2")
