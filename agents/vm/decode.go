@@ -184,6 +184,8 @@ func (t tree) number(low, high, absent int) int {
 		want := fmt.Sprintf("must be a whole number from %d to %d", low, high)
 		if text, _ := t.value.(string); leadingZero(text) {
 			want += ", without a leading zero"
+		} else if _, isFloat := t.value.(float64); isFloat {
+			want += ", without a decimal point or an exponent"
 		}
 		t.refuse(want)
 		return absent

@@ -181,6 +181,12 @@ func TestAWrongFileIsRefusedWithFieldValueAndRemedy(t *testing.T) {
 	}
 }
 
+func TestAWholeNumberWithAPointIsExplained(t *testing.T) {
+	if _, err := Parse([]byte(fileWith("a:80.0"))); err == nil || !contains(err, "without a decimal point") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestAllMistakesAreNamedAtOnce(t *testing.T) {
 	text := strings.NewReplacer("port: 9000", "port: x", "weight: 5", "weight: x", "type: grpc", "type: x").Replace(good)
 	_, err := Parse([]byte(text))
