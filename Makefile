@@ -14,7 +14,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated check-api verify e2e-tutorials clean check-go
 
 help: ## show this list
@@ -87,13 +87,16 @@ planted: check-go ## run only the searches for planted bugs
 
 bench: check-go ## run the benchmarks; the results are ratios to a named peer or a lower bound, measured in the same run
 	@$(GO) test -run '^$$' -bench . -benchtime 1s -timeout 60m ./...
-	@$(MAKE) --no-print-directory bench-envoy bench-policy bench-load bench-etcd
+	@$(MAKE) --no-print-directory bench-envoy bench-demand bench-policy bench-load bench-etcd
 
 bench-xds: check-go ## compare the xDS server with bare gRPC and go-control-plane, and beside faulty clients (RUN=name selects)
 	@$(GO) test -vet=off -run '^$$' -bench '$(or $(RUN),.)' -benchtime 1x -timeout 30m ./xds-relay/serve/load
 
 bench-envoy: build ## compare requests through Pentad's listeners with a plain route of the same Envoy
 	@tools/e2e-dataplanes.sh -run '^$$' -bench Overhead -benchtime 20000x
+
+bench-demand: build ## compare an Envoy that uses 20 of 10,000 services with an Envoy in an estate of only these 20
+	@tools/e2e-dataplanes.sh -run '^$$' -bench OnDemand -benchtime 1x
 
 bench-policy: build ## measure how long a change of a policy or a step of a shift takes to reach real data planes, with 10,000 services present
 	@tools/e2e-dataplanes.sh -run '^$$' -bench PolicyChange -benchtime 300x

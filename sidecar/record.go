@@ -25,6 +25,9 @@ type typeRecord struct {
 	// all says that the stream requests every resource of the type, beside those in names. named says that it has requested a name before.
 	all, named bool
 	sent       []answer
+	// held contains what an incremental stream has got for its wildcard, which may mean only the services that the client uses. It is nil for
+	// other streams.
+	held map[string]bool
 }
 
 // answer contains the resources of one answer.
@@ -54,7 +57,7 @@ func (r *record) uses(typeURL, name string) bool {
 		return false
 	}
 	_, named := t.names[name]
-	return t.all || named
+	return named || t.all && (t.held == nil || t.held[name])
 }
 
 // hasWildcard reports whether a stream can request all resources of a type.
@@ -85,6 +88,12 @@ func (r *record) requestDelta(q *discovery.DeltaDiscoveryRequest) *answer {
 	if hasWildcard(q.GetTypeUrl()) {
 		t.all = (t.all || first && len(added) == 0 || slices.Contains(added, "*")) && !slices.Contains(removed, "*")
 	}
+	if t.all && t.held == nil {
+		t.held = make(map[string]bool)
+		for name := range q.GetInitialResourceVersions() {
+			t.held[name] = true
+		}
+	}
 	for _, name := range removed {
 		delete(t.names, name)
 	}
@@ -104,6 +113,13 @@ func (t *typeRecord) answered(nonce string, refused bool) *answer {
 	t.sent = slices.Delete(t.sent, 0, i+1)
 	if refused {
 		return nil
+	}
+	for _, c := range accepted.changes {
+		if c.Value == nil {
+			delete(t.held, c.Key)
+		} else if t.held != nil {
+			t.held[c.Key] = true
+		}
 	}
 	return &accepted
 }

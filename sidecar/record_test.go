@@ -92,8 +92,8 @@ func TestADeltaClientAcceptsChangesAndRemovals(t *testing.T) {
 		t.Errorf("accepted %q", got)
 	}
 	for name, want := range map[string]bool{"a": true, "b": false} {
-		if r.uses(serve.EndpointType, name) != want || !r.uses(serve.ClusterType, name) {
-			t.Errorf("%s: the stream requests all clusters, and the endpoints of a", name)
+		if r.uses(serve.EndpointType, name) != want || r.uses(serve.ClusterType, name) != want {
+			t.Errorf("%s: the stream uses only the cluster and the endpoints of a", name)
 		}
 	}
 }

@@ -50,20 +50,22 @@ func TestAResourceStaysForAWeekAfterTheLastStreamRequestedIt(t *testing.T) {
 	}
 }
 
-// Envoy requests all listeners, clusters and scopes without a name.
+// Envoy requests all listeners, clusters and scopes without a name. With on-demand discovery, it gets only some of them.
 func TestWhatAStreamRequestsWithoutNamesStays(t *testing.T) {
 	suite.SingleThreaded(t)
 	for _, typeURL := range []string{serve.ListenerType, serve.ClusterType, serve.ScopeType} {
 		s := newStore(t)
 		s.follow("envoy").see(func(r *record) *answer {
-			r.requestDelta(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL})
-			return &answer{typeURL: typeURL, changes: []feed.Change{{Kind: typeURL, Key: "orders", Value: []byte("x")}}}
+			r.requestDelta(&discovery.DeltaDiscoveryRequest{TypeUrl: typeURL, InitialResourceVersions: map[string]string{"orders": "1"}})
+			return &answer{typeURL: typeURL, changes: []feed.Change{
+				{Kind: typeURL, Key: "orders", Value: []byte("x")}, {Kind: typeURL, Key: "of-an-earlier-envoy", Value: []byte("x")},
+			}}
 		})
 		now := time.Now()
 		s.removeUnused(now)
 		s.removeUnused(now.Add(keepUnused))
-		if s.count()["envoy"] != 1 {
-			t.Errorf("%s: a resource in use was removed", typeURL)
+		if _, kept := s.programs["envoy"].feed.Get(typeURL, "orders"); !kept || s.count()["envoy"] != 1 {
+			t.Errorf("%s: got %d resources, want only the one in use", typeURL, s.count()["envoy"])
 		}
 	}
 }

@@ -27,6 +27,8 @@ type class struct {
 	takes func(serve.Node) bool
 	// listeners returns the listeners of a data plane that has its own. It is nil for classes whose data planes request them by name.
 	listeners func(serve.Node) ([]string, error)
+	// demand is nil for classes whose data planes get all services.
+	demand *serve.Demand
 }
 
 // classes returns the classes that a relay in this place and cluster serves, with the default first. A data plane that belongs to no other
@@ -38,6 +40,12 @@ func classes(at process.Place, cluster string) []class {
 			view:      render.View{Class: render.ClassEnvoy, Region: at.Region, Center: at.Center, Cluster: cluster},
 			takes:     func(n serve.Node) bool { return n.Agent == "envoy" },
 			listeners: func(n serve.Node) ([]string, error) { return render.ClassEnvoy.Listeners(n.Metadata) },
+			demand: &serve.Demand{
+				Service: render.UsedService, Clusters: render.Targets, Marker: render.MarkerPrefix, CallsKind: render.KindCalls,
+				Start: func(n serve.Node, listeners []string) *serve.Start {
+					return (*serve.Start)(render.StartOf(n.Metadata, n.Release, listeners))
+				},
+			},
 		},
 		{
 			view:  render.View{Class: render.ClassMOSN, Region: at.Region, Center: at.Center},
@@ -191,7 +199,7 @@ func (r *rendition) update(u discovery.Update, reports bool) (err error) {
 func (r *rendition) served() serve.View {
 	return serve.View{
 		Class: r.view.Class.String(), Listeners: r.listeners, Resources: r.resources, Since: render.Since,
-		Clusters: render.Clusters,
+		Clusters: render.Clusters, Demand: r.demand,
 		Bare: func(kind string, value []byte) (serve.Bare, bool) {
 			bare, ok := render.BareOf(kind, value)
 			return serve.Bare(bare), ok

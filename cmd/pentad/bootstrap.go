@@ -88,6 +88,9 @@ applications. They then call every service at the address in --listen, and name 
   curl -x http://127.0.0.1:15001 http://SERVICE/path       or with http_proxy=http://127.0.0.1:15001
   curl -H 'Host: SERVICE:PORT' http://127.0.0.1:15001/path
 
+Envoy gets each service from a relay at its first call. With --workload, it has the services in spec.calls of that service's policy
+from the start.
+
 A service over plain TCP needs a port of its own: --tcp 15432=ledger:postgres leads 127.0.0.1:15432 to the port postgres of the
 service ledger. So does a service over Dubbo: with --dubbo 20880=orders:dubbo, Envoy routes each call by its attachments.
 
@@ -125,6 +128,7 @@ make Envoy read certificates again that were replaced. Relative paths begin in t
 	flags.StringVar(&config.Access, "access", "", "the `service` whose access rules apply at the ports in --inbound")
 	flags.BoolVar(&config.NoGuard, "no-guard", false, "with --access or --shed: don't ask a sidecar about writes, for a service without units or with its own guard")
 	flags.BoolVar(&config.AllowUnderscores, "allow-underscores", false, "pass on headers with _ in their names at the ports in --inbound")
+	flags.BoolVar(&config.AllServices, "all-services", false, "get every service from the start, instead of each at its first call")
 	flags.BoolVar(&config.Shed, "shed", false, "let the sidecar shed overload by importance at the ports in --inbound")
 	flags.StringVar(&config.Admin, "admin", "127.0.0.1:15000", "the loopback `address` of Envoy's admin page")
 	flags.StringVar(&config.Secrets, "secrets", "", "the `folder` for the two files that refer to the certificates (default: the present one)")

@@ -169,18 +169,19 @@ func eightUnits(b *testing.B, class render.Class, at netip.AddrPort) *feed.Log {
 	for i := range v1alpha1.MaxOverrides {
 		users.Overrides = append(users.Overrides, v1alpha1.KeyOverride{Key: fmt.Sprint(i)})
 	}
-	resources, err := render.Service(orders, render.View{Class: class, Region: "hangzhou", Center: center})
+	renderer, err := render.New(render.View{Class: class, Region: "hangzhou", Center: center})
 	front, frontErr := render.Front([]catalog.Public{{Service: "orders", Policy: orders.Policy, Unitization: "users", Spec: users}})
-	if class == render.ClassGateway {
-		resources = append(resources, front...)
-	}
-	var whole []feed.Change
-	for _, r := range resources {
-		whole = append(whole, feed.Change{Kind: r.Type, Key: r.Name, Value: r.Body})
+	if err := errors.Join(sliceErr, err, frontErr); err != nil {
+		b.Fatal(err)
 	}
 	log := feed.NewLog("resources", feed.Filter{}, feed.Options{})
-	_, logErr := log.Begin(1, whole)
-	if err := errors.Join(sliceErr, err, frontErr, logErr); err != nil {
+	_, err = renderer.Begin(catalog.Snapshot{"orders": orders}, 1, log)
+	for _, r := range front {
+		if err == nil && class == render.ClassGateway {
+			_, err = log.Commit(feed.Change{Kind: r.Type, Key: r.Name, Value: r.Body})
+		}
+	}
+	if err != nil {
 		b.Fatal(err)
 	}
 	return log

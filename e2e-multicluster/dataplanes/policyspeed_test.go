@@ -69,21 +69,15 @@ func (f *fleet) addOthers() {
 	f.register()
 }
 
-// waysWithOthers starts an Envoy and a gRPC client. It returns when the Envoy has the other services, and both reach some instances.
+// waysWithOthers starts an Envoy and a gRPC client. It returns when the Envoy knows the other services, and both reach some instances.
 func (f *fleet) waysWithOthers(instances string) map[string]way {
 	ways := slices.Delete(f.ways(), 1, 2)
-	hasAll := func() error {
-		text, err := f.proxies[0].page("/stats?filter=^cluster_manager.active_clusters")
-		if err != nil {
-			return err
-		}
-		return matches(text, `.*: \d{5}`)
-	}
+	hasAll := func() error { return f.proxies[0].knows("other-9999") }
 	// On a busy machine, the agent may take minutes to read so many services.
 	for end := time.Now().Add(4 * patience); hasAll() != nil && time.Now().Before(end); {
 		time.Sleep(time.Second)
 	}
-	until(f.T, "Envoy has all services", hasAll)
+	until(f.T, "Envoy knows all services", hasAll)
 	for _, w := range ways {
 		until(f.T, w.name+" reaches "+instances, func() error { return w.reaches(instances, anyMethod) })
 	}

@@ -212,8 +212,17 @@ func serveResources(t testing.TB, class render.Class, log *feed.Log, more ...fun
 	t.Helper()
 	view := render.View{Class: class, Region: "hangzhou", Center: "hz-a"}
 	body := func(r render.Resource, ok bool) ([]byte, bool) { return r.Body, ok }
+	var demand *serve.Demand
+	if _, ok := log.Get(render.TypeRoute, "directory/0"); ok { // only a Renderer writes it
+		demand = &serve.Demand{
+			Service: render.UsedService, Clusters: render.Targets, Marker: render.MarkerPrefix, CallsKind: render.KindCalls,
+			Start: func(n serve.Node, listeners []string) *serve.Start {
+				return (*serve.Start)(render.StartOf(n.Metadata, n.Release, listeners))
+			},
+		}
+	}
 	server, err := serve.New(serve.Config{View: serve.View{
-		Resources: log,
+		Resources: log, Demand: demand,
 		Listeners: func(n serve.Node) ([]string, error) {
 			if n.Agent == serve.MOSN || class == render.ClassGRPC {
 				return nil, nil

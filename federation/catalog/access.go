@@ -22,10 +22,21 @@ func (c *Catalog) Access() iter.Seq2[string, *v1alpha1.Access] {
 	}
 }
 
+// Calls returns spec.calls of each policy that has it, by service. It includes services that no cluster exports. The lists are immutable.
+func (c *Catalog) Calls() map[string][]string {
+	all := map[string][]string{}
+	for service := range c.intent.policyOf {
+		if calls := c.intent.policy(service).Calls; len(calls) > 0 {
+			all[service] = calls
+		}
+	}
+	return all
+}
+
 // Revoked returns the revoked workloads, such as workload/checkout, sorted.
 func (c *Catalog) Revoked() []string { return slices.Sorted(maps.Keys(c.intent.revoked)) }
 
-// AccessVersion returns a number that grows whenever the result of Access, Revoked or GatewayTLS may have changed.
+// AccessVersion returns a number that grows whenever the result of Access, Calls, Revoked or GatewayTLS may have changed.
 func (c *Catalog) AccessVersion() uint64 {
 	return c.intent.policyChanges + c.intent.revocations + c.intent.clusterChanges
 }

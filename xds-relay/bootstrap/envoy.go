@@ -35,6 +35,9 @@ type EnvoyConfig struct {
 	Telemetry Telemetry
 	// AllowUnderscores passes on headers with _ in their names at Inbound, except other spellings of trusted headers.
 	AllowUnderscores bool
+	// AllServices makes relays send every service from the start. Otherwise Envoy gets a service at its first call, or from the start if
+	// the policy of Workload lists it in spec.calls.
+	AllServices bool
 }
 
 // Names of the files and secrets with which Envoy reads the certificates.
@@ -51,7 +54,11 @@ func Envoy(c EnvoyConfig) (text []byte, secrets map[string][]byte, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("bootstrap: %w", err)
 	}
-	file := c.file(tree{"listeners": listeners})
+	metadata := tree{"listeners": listeners}
+	if !c.AllServices {
+		metadata["onDemand"] = tree{"workload": c.Workload}
+	}
+	file := c.file(metadata)
 	if len(guarded) > 0 {
 		file["static_resources"] = c.guardedResources(guarded)
 		c.limitConnections(file)

@@ -18,6 +18,8 @@ type accessState struct {
 	// tls belongs to the cluster of the data planes. admission is only for its network gateways.
 	tls       catalog.GatewayTLS
 	admission []Resource
+	// calls has the records of KindCalls, which change with the same policies.
+	calls []Resource
 }
 
 type renderedAccess struct {
@@ -60,6 +62,10 @@ func (r *Renderer) renderAccess(c *catalog.Catalog) ([]feed.Change, accessState)
 	}
 	slices.Sort(changed)
 	var u update
+	if view.Class == ClassEnvoy {
+		now.calls = renderCalls(c)
+		u.compare(before.calls, now.calls)
+	}
 	if view.Class == ClassNetworkGateway {
 		now.admission = before.admission
 		if resources, err := view.admission(now.tls, now.revoked); r.check(admissionName(view.Cluster), resources, err) {

@@ -73,7 +73,9 @@ func (c Class) ownListener(name string) (Resource, error) {
 }
 
 // EgressListener renders a Listener of an Envoy from its name. Applications use no TLS to reach it, so it must be on loopback.
-func EgressListener(name string) (Resource, error) {
+func EgressListener(name string) (Resource, error) { return egressListener(name, false) }
+
+func egressListener(name string, onDemand bool) (Resource, error) {
 	short, reports, err := telemetry.Cut(name)
 	if err != nil {
 		return Resource{}, fmt.Errorf("listener %q: %w", name, err)
@@ -85,7 +87,7 @@ func EgressListener(name string) (Resource, error) {
 	case err != nil || at.Port() == 0 || !at.Addr().IsLoopback() || at.Addr().Zone() != "":
 		return Resource{}, fmt.Errorf("listener %q: address %q: must be a loopback address with a port, as in 127.0.0.1:15001", name, address)
 	case protocol == listenHTTP && target == "":
-		return httpListener(name, short, at, reports)
+		return httpListener(name, short, at, reports, onDemand)
 	case (protocol == listenTCP || protocol == listenDubbo) && short == name:
 		service, port, _ := strings.Cut(target, ":")
 		errs := append(model.ValidateServiceName(field.NewPath("service"), service), model.ValidatePortName(field.NewPath("port"), port)...)
@@ -101,7 +103,7 @@ func EgressListener(name string) (Resource, error) {
 }
 
 // httpListener leads each request to the routes of the service that it names.
-func httpListener(name, statPrefix string, at netip.AddrPort, reports telemetry.Settings) (Resource, error) {
+func httpListener(name, statPrefix string, at netip.AddrPort, reports telemetry.Settings, onDemand bool) (Resource, error) {
 	filters, err := proxyFilters(&routerv3.Router{})
 	if err != nil {
 		return Resource{}, err
@@ -119,6 +121,9 @@ func httpListener(name, statPrefix string, at netip.AddrPort, reports telemetry.
 		MaxRequestHeadersKb:        wrapperspb.UInt32(headers.InnerKiB),
 		CommonHttpProtocolOptions:  &corev3.HttpProtocolOptions{MaxHeadersCount: wrapperspb.UInt32(headers.InnerCount)},
 	})
+	if err == nil && onDemand {
+		err = askOnDemand(manager)
+	}
 	if err != nil {
 		return Resource{}, err
 	}

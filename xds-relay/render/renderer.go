@@ -76,6 +76,7 @@ func (r *Renderer) Begin(c Services, incarnation uint64, log *feed.Log) (feed.Po
 			whole = append(whole, change(res))
 		}
 	}
+	whole = append(whole, fresh.renderDirectory(nil)...)
 	if complete, ok := c.(*catalog.Catalog); ok { // a snapshot has no access rules: the next Update adds them
 		var rules []feed.Change
 		rules, fresh.access = fresh.renderAccess(complete)
@@ -105,6 +106,7 @@ func (r *Renderer) Update(c *catalog.Catalog, changed []string, log *feed.Log) (
 		}
 		u.replace(name, r.served[name], now)
 	}
+	u.changes = append(u.changes, r.renderDirectory(u.served)...)
 	front := c.PublicVersion() + 1
 	if r.view.Class == ClassGateway && front != r.front {
 		r.public = nil

@@ -112,6 +112,10 @@ func OnDemand(typeURL, name string, v View) (Resource, bool) {
 	if typeURL == TypeRoute && strings.HasPrefix(name, accessPrefix) { // so that no upstream server can fill the name
 		return Absent(typeURL, name, v)
 	}
+	if typeURL == TypeCluster && v.Class == ClassEnvoy && strings.HasPrefix(name, MarkerPrefix) {
+		r, err := markerCluster(name)
+		return r, err == nil
+	}
 	if typeURL == TypeListener && v.Class.isEnvoy() {
 		r, err := v.Class.ownListener(name)
 		return r, err == nil

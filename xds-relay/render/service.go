@@ -196,6 +196,9 @@ func (f *refiner) httpRoutes(config *routev3.RouteConfiguration) (Resource, erro
 	if class.isEnvoy() {
 		b.fail(proxyPolicy(host, s.Policy))
 	}
+	if class == ClassEnvoy {
+		b.fail(configure(&config.TypedPerFilterConfig, filterDemand, &routev3.FilterConfig{Disabled: true}))
+	}
 	if class == ClassNetworkGateway {
 		b.fail(f.view.checkAtGateway(host, s))
 	}

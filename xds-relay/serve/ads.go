@@ -163,6 +163,7 @@ func begin[S interface{ shared() *core }](st *stream, first *corev3.Node, open f
 	core.inbox.receiver = receiver{number: st.id, node: first.GetId(), identity: st.identity}
 	core.inbox.signal, core.budget = st.wake, st.budget
 	s.addSupplement(core, v)
+	core.beginDemand(node)
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.node, st.view, st.core = first.GetId(), v.Class, core

@@ -39,6 +39,9 @@ func flightCost(list []*resource) int {
 // chargeBacklog updates the stream's part of the budget.
 func (s *core) chargeBacklog() {
 	size, due := 0, 0
+	if d := s.inbox.demand; d != nil {
+		size = d.unknown + entryCost*len(d.markers)
+	}
 	for _, sub := range s.order {
 		sub.shrink()
 		due += len(sub.due) + len(sub.changed) + len(sub.held)

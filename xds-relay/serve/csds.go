@@ -105,7 +105,7 @@ func (st *stream) config(matchers []*matcherv3.NodeMatcher, contents bool) *stat
 	for _, sub := range st.core.order {
 		for _, res := range st.core.all(sub, table.shelves[sub.kind.url]) {
 			one := sub.state(res)
-			if st.core.withheld(sub.kind.url, res.name) {
+			if d := st.core.inbox.demand; st.core.withheld(sub.kind.url, res.name) || d != nil && d.markers[res.name] {
 				one.ConfigStatus, one.ClientStatus, one.VersionInfo = statusv3.ConfigStatus_NOT_SENT, adminv3.ClientResourceStatus_REQUESTED, ""
 			}
 			if sub.kind.incremental && one.VersionInfo != "" {

@@ -32,6 +32,7 @@ func (s *delta) request(req *discovery.DeltaDiscoveryRequest, now time.Time) (*N
 		return nack, err
 	}
 	if first || len(added)+len(dropped) > 0 {
+		s.noteNames(sub.kind.url, added, req.GetInitialResourceVersions())
 		if err := s.change(sub, added, dropped, first); err != nil {
 			return nack, err
 		}
@@ -83,10 +84,8 @@ func (s *delta) change(sub *subscription, added, dropped []string, first bool) e
 		s.table.mu.RLock()
 		defer s.table.mu.RUnlock()
 		sub.initial = true
-		for name, e := range s.table.shelf(sub.kind.url).entries {
-			if e.live {
-				sub.due[name] = true
-			}
+		for _, res := range s.underWildcard(s.table.shelf(sub.kind.url)) {
+			sub.due[res.name] = true
 		}
 	}
 	return nil

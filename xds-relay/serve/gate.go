@@ -39,9 +39,15 @@ func (s *core) acknowledged(url string) feed.Position {
 }
 
 // holds reports whether sub must not send a change from the commit at p yet, because the client has not acknowledged one of types
-// up to there. It records when the wait began. After GateLapse the gate opens, and stays open until the client has caught up.
+// up to there.
 func (s *core) holds(sub *subscription, p feed.Position, now time.Time, types ...string) bool {
-	if s.behind || !slices.ContainsFunc(types, func(url string) bool { return s.acknowledged(url).Before(p) }) {
+	return slices.ContainsFunc(types, func(url string) bool { return s.acknowledged(url).Before(p) }) && s.waitsAtGate(sub, now)
+}
+
+// waitsAtGate reports whether sub may still wait at a closed gate, and records when the wait began. After GateLapse the gate opens, and
+// stays open until the client has caught up.
+func (s *core) waitsAtGate(sub *subscription, now time.Time) bool {
+	if s.behind {
 		return false
 	}
 	if sub.waiting.IsZero() {

@@ -157,6 +157,8 @@ func hashNames(names []string) uint64 {
 // however often that changes, so a slow stream needs no more memory than its subscription.
 type inbox struct {
 	receiver
+	// demand is nil unless the stream gets only the services that it uses.
+	demand *demand
 	// signal wakes the stream without blocking.
 	signal func()
 	marks  []mark
@@ -178,9 +180,10 @@ func newInbox() *inbox {
 	return &inbox{signal: func() {}}
 }
 
-// mark records a change, unless the stream has an exception for the name. If the stream must be woken, it is appended to woken.
+// mark records a change, unless the stream has an exception for the name or doesn't use it. If the stream must be woken, it is
+// appended to woken.
 func (ib *inbox) mark(url, name string, now time.Time, woken []*inbox) []*inbox {
-	if len(ib.exceptions) > 0 && ib.exceptions[resourceID{url, name}] != nil {
+	if len(ib.exceptions) > 0 && ib.exceptions[resourceID{url, name}] != nil || ib.demand.hides(url, name) {
 		return woken
 	}
 	if !ib.awake && (!ib.stalled || url != EndpointType) {

@@ -257,6 +257,9 @@ func (t *table) contentFor(ib *inbox, id resourceID) *resource {
 	if res := ib.exceptions[id]; res != nil {
 		return res
 	}
+	if ib.demand != nil && ib.demand.own[id] != nil {
+		return ib.demand.own[id]
+	}
 	return t.sampleFor(ib, t.get(id.url, id.name))
 }
 

@@ -39,6 +39,8 @@ type resource struct {
 	missing bool
 	// clusters returns the names of the clusters in the content. It is nil if the type names none.
 	clusters func() []string
+	// targets is like clusters, for Demand.Clusters.
+	targets func() []string
 }
 
 func newResource(name string, body []byte, hash uint64, at feed.Position) *resource {

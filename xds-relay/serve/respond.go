@@ -16,6 +16,7 @@ func (s *core) respond(now time.Time) (out []*response, again time.Time, err err
 		s.judge(now)
 		s.table.mu.RLock()
 	}
+	s.learn()
 	for _, sub := range s.order {
 		askedAgain := sub.answer && sub.shown
 		for r := s.next(sub, now); r != nil; r = s.next(sub, now) {
@@ -114,7 +115,7 @@ func (s *core) part(sub *subscription, now time.Time) *response {
 			if last := s.table.shelf(sub.kind.url).last(name); last != nil {
 				res = s.table.sampleFor(s.inbox, last)
 			}
-		case s.early(sub, now, res), s.overtakes(sub, name):
+		case s.early(sub, now, res), s.awaitsClusters(sub, res, now), s.overtakes(sub, name):
 			continue
 		case s.cfg.faults.silentOnMissing && res.missing:
 			delete(sub.due, name)
@@ -213,7 +214,7 @@ func (s *core) whole(sub *subscription, now time.Time) *response {
 // be modified.
 func (s *core) all(sub *subscription, sh *shelf) []*resource {
 	list := s.entries(sub, sh)
-	if len(s.inbox.exceptions) == 0 && sub.kind.url != EndpointType {
+	if len(s.inbox.exceptions) == 0 && s.inbox.demand == nil && sub.kind.url != EndpointType {
 		return list
 	}
 	list = slices.Clone(list)
@@ -227,7 +228,7 @@ func (s *core) all(sub *subscription, sh *shelf) []*resource {
 func (s *core) entries(sub *subscription, sh *shelf) []*resource {
 	var list []*resource
 	if sub.wildcard {
-		list = sh.all()
+		list = s.underWildcard(sh)
 	}
 	if sub.set == nil {
 		return list

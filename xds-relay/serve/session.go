@@ -187,6 +187,9 @@ func (s *core) close() {
 		s.budget.release(sub.set)
 		sub.set, sub.wildcard = nil, false
 	}
+	if d := s.inbox.demand; d != nil {
+		d.workload, _ = s.table.exchange(s.inbox, d.CallsKind, d.workload, nil, false)
+	}
 	s.table.forget(s.inbox)
 	s.setBacklog(0)
 }

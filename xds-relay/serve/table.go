@@ -24,6 +24,7 @@ type table struct {
 	since    func(typeURL string, body []byte) uint64
 	clusters func(typeURL string, body []byte) []string
 	bareOf   func(kind string, value []byte) (Bare, bool)
+	demand   *Demand
 	// forms contains the resources that depend on a policy, and trials the policies with a trial (policy.go).
 	forms    map[resourceID]*forms
 	policies map[policyID]*policy
@@ -49,6 +50,8 @@ type shelf struct {
 	changed feed.Position
 	sets    map[uint64][]*interest
 	wild    map[*inbox]struct{}
+	// byService contains the live names of each service, for on-demand discovery (demand.go).
+	byService map[string][]string
 	// followers contains the requested listeners that depend on routes, by the name of the routes (derived.go).
 	followers map[string]map[string]struct{}
 
@@ -75,7 +78,7 @@ type entry struct {
 func newTable(v View, broken faults) *table {
 	t := &table{
 		shelves: make(map[string]*shelf), onDemand: v.OnDemand, absent: v.Absent, since: v.Since, epochs: v.Since != nil,
-		follows: v.Follows, derive: v.Derive, divisions: map[string]*division{},
+		follows: v.Follows, derive: v.Derive, demand: v.Demand, divisions: map[string]*division{},
 		clusters: v.Clusters, sunk: make(map[*interest]struct{}), broken: broken,
 		bareOf: v.Bare, forms: map[resourceID]*forms{}, policies: map[policyID]*policy{}, trials: map[*policy]struct{}{},
 	}
@@ -153,6 +156,9 @@ func (t *table) put(r *feed.Record, now time.Time, woken []*inbox) []*inbox {
 	} else {
 		e.first = r.At
 	}
+	if e.live != (r.Value != nil) {
+		t.group(sh, r.Key, !e.live)
+	}
 	e.live = r.Value != nil
 	if e.live {
 		e.res, e.last = t.resource(sh, r.Key, r.Value, r.Hash, r.At), nil
@@ -191,6 +197,9 @@ func (t *table) resource(sh *shelf, name string, body []byte, hash uint64, at fe
 	if sh.kind.gated && t.clusters != nil {
 		// Only wildcard streams need the names, and most relays have none.
 		res.clusters = sync.OnceValue(func() []string { return t.clusters(sh.kind.url, body) })
+	}
+	if sh.kind.gated && t.demand != nil {
+		res.targets = sync.OnceValue(func() []string { return t.demand.Clusters(sh.kind.url, body) })
 	}
 	return res
 }

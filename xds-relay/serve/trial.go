@@ -58,10 +58,10 @@ func (t *table) refusedInTrial(ib *inbox, p *policy, now time.Time) {
 func (t *table) addCanary(p *policy, now time.Time) bool {
 	var best *inbox
 	other := func(ib *inbox) bool { return len(p.trial.canaries) == 0 || p.trial.canaries[0].identity != ib.identity }
-	consider := func(streams map[*inbox]struct{}) {
+	consider := func(f *forms, streams map[*inbox]struct{}) {
 		for ib := range streams {
 			switch {
-			case p.trial.has(ib):
+			case p.trial.has(ib), ib.demand.hides(f.url, f.name):
 			case best == nil, other(ib) && !other(best), other(ib) == other(best) && ib.number < best.number:
 				best = ib
 			}
@@ -72,9 +72,9 @@ func (t *table) addCanary(p *policy, now time.Time) bool {
 			continue
 		}
 		sh := t.shelf(f.url)
-		consider(sh.wild)
+		consider(f, sh.wild)
 		for set := range sh.entries[f.name].sets {
-			consider(set.members)
+			consider(f, set.members)
 		}
 	}
 	if best == nil {

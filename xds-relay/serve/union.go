@@ -58,6 +58,7 @@ func (vs *views) join(ib *inbox, base *view, added *Supplement, broken faults) *
 	u := vs.unions[from]
 	if u == nil {
 		both := base.View
+		both.Demand = nil // the other server's listeners may name any cluster
 		both.Class += " with " + added.Name
 		both.Resources = feed.NewLog("union", feed.Filter{}, feed.Options{MaxValue: sample.MaxWhole})
 		_, _ = both.Resources.Begin(1, nil) // can't fail on a new log

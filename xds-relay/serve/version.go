@@ -30,6 +30,11 @@ func (s *core) weighed(sub *subscription) (since, sum uint64) {
 			since, sum = max(since, res.since), sum+res.weight
 		}
 		return since, sum
+	case s.selects(sub.kind.url):
+		for _, res := range s.all(sub, sh) {
+			sum += res.weight
+		}
+		return 0, sum
 	case !sub.wildcard && sub.set != nil:
 		since, sum = sub.set.since, sub.set.sum
 	case sub.wildcard:

@@ -45,6 +45,8 @@ type View struct {
 	// Bare reads a record of Resources that has the bare form of the resource with the same name, and returns false for other records. The
 	// value is nil if the record was deleted. Bare must be pure, like OnDemand. If it is nil, policies are neither tried nor taken back.
 	Bare func(kind string, value []byte) (Bare, bool)
+	// Demand turns on-demand discovery on. It may be nil.
+	Demand *Demand
 }
 
 // Node is the description that a data plane sends of itself. It only decides which view the data plane gets. The identity comes
@@ -58,12 +60,16 @@ type Node struct {
 	Features []string
 	// Metadata contains what the data plane's configuration adds.
 	Metadata map[string]any
+	// Release is the major and minor version of an Envoy.
+	Release [2]uint32
 }
 
 func nodeOf(n *corev3.Node) Node {
+	version := n.GetUserAgentBuildVersion().GetVersion()
 	return Node{
 		Agent: Agent(n), Center: cmp.Or(n.GetLocality().GetZone(), declared(n, "center")),
 		Features: n.GetClientFeatures(), Metadata: n.GetMetadata().AsMap(),
+		Release: [2]uint32{version.GetMajorNumber(), version.GetMinorNumber()},
 	}
 }
 

@@ -242,6 +242,10 @@ resources:
       pentad.dev:
         since: "8"
   name: orders:rpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'

@@ -270,6 +270,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -303,6 +307,10 @@ resources:
         timeout: 0s
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:http
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -346,6 +354,10 @@ resources:
           timeout: 0s
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:db
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -389,6 +401,10 @@ resources:
           timeout: 0s
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:any
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'

@@ -414,6 +414,10 @@ resources:
       pentad.dev:
         since: "8"
   name: orders:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'

@@ -55,6 +55,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'

@@ -253,6 +253,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: next.shop:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -366,6 +370,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -514,6 +522,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: far.shop:grpc
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'

@@ -56,6 +56,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: orders.shop:http
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
@@ -410,6 +414,10 @@ resources:
       keepalive_time: 10
 - '@type': type.googleapis.com/envoy.config.route.v3.RouteConfiguration
   name: next.shop:web
+  typed_per_filter_config:
+    pentad.demand:
+      '@type': type.googleapis.com/envoy.config.route.v3.FilterConfig
+      disabled: true
   virtual_hosts:
   - domains:
     - '*'
