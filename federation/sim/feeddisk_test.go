@@ -87,6 +87,17 @@ func (f feedDisk) Create(path string) (feed.File, error) {
 	return &appended{handle: handle{f.d, fresh, name, f.life}}, err
 }
 
+func (f feedDisk) Append(path string) (feed.File, error) {
+	_, name, in := placed(path)
+	f.d.mu.Lock()
+	defer f.d.mu.Unlock()
+	is := f.d.files[in]
+	if is == nil {
+		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+	}
+	return &appended{handle: handle{f.d, is, name, f.life}, size: int64(len(is.now))}, nil
+}
+
 func (f feedDisk) Rename(from, to string) error {
 	dir, name, source := placed(from)
 	_, _, target := placed(to)
