@@ -9,8 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
 )
@@ -18,14 +16,8 @@ import (
 // emptyView serves no services.
 func emptyView(t *testing.T) serve.View {
 	t.Helper()
-	r, err := newRendition(classes(process.Place{Region: "hangzhou", Center: "hz-a"}, "hz-a")[0], feed.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := r.resources.Begin(1, nil); err != nil {
-		t.Fatal(err)
-	}
-	return r.served()
+	p := startRelay(t, newHeld(t)).pipeline
+	return p.served(p.renditions[0])
 }
 
 // TestNamesTakeNoMoreMemoryThanTheirBudget requests names that don't exist, for which the relay creates answers, until it refuses

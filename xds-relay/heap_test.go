@@ -12,11 +12,13 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
 )
 
 // BenchmarkHeapForAnEndpoint measures the live heap of a relay with 10,000 services of 30 endpoints: its feeds, its catalog, and the
-// view for gRPC. The floor is the feeds alone. The view for Envoy is reported apart.
+// view for gRPC, by the share of services that clients have requested. The floor is the feeds alone.
+// The view for Envoy is reported apart.
 func BenchmarkHeapForAnEndpoint(b *testing.B) {
 	services := 10_000
 	if testing.Short() {
@@ -43,10 +45,17 @@ func BenchmarkHeapForAnEndpoint(b *testing.B) {
 					}
 				}
 				feeds, r := heap()-empty, startRelay(b, h)
-				r.subscribe(b, "gRPC Go", "service-00000:grpc", false).expect(b, 30)
-				whole := heap() - empty
+				var whole float64
+				for _, percent := range []int{0, 10, 100} {
+					names := []string{"service-00000:grpc"}
+					for s := range services * percent / 100 {
+						names = append(names, fmt.Sprintf("service-%05d:grpc", s))
+					}
+					r.first(b, render.TypeRoute, names...)
+					whole = heap() - empty
+					b.ReportMetric(whole, fmt.Sprintf("B/endpoint-%d%%-used", percent))
+				}
 				r.subscribe(b, "envoy", "service-00000:grpc", true).expect(b, 30)
-				b.ReportMetric(whole, "B/endpoint")
 				b.ReportMetric(whole/feeds, "relay/feeds")
 				b.ReportMetric(heap()-empty-whole, "envoy-B/endpoint")
 			}
@@ -56,8 +65,8 @@ func BenchmarkHeapForAnEndpoint(b *testing.B) {
 
 // startRelay renders feeds, and serves the result.
 func startRelay(t testing.TB, h *held) *running {
-	p := runWith(t, discovery.Config{Feeds: h, SilentAfter: time.Hour})
-	ctx, _, conn := startServe(t, serve.Config{View: p.renditions[0].served(), Choose: p.choose})
+	p := runPipeline(t, discovery.Config{Feeds: h, SilentAfter: time.Hour}, true)
+	ctx, _, conn := startServe(t, serve.Config{View: p.served(p.renditions[0]), Choose: p.choose})
 	for p.catalog.Ready() != nil && ctx.Err() == nil {
 		time.Sleep(10 * time.Millisecond)
 	}

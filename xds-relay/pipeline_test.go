@@ -27,8 +27,13 @@ func run(t *testing.T, h *held) (*pipeline, *feed.Log) {
 	return p, p.renditions[0].resources
 }
 
-// runWith runs a pipeline in cluster hz-a-vm.
+// runWith runs a pipeline in cluster hz-a-vm that renders every service, so that tests need no streams.
 func runWith(t testing.TB, cfg discovery.Config) *pipeline {
+	t.Helper()
+	return runPipeline(t, cfg, false)
+}
+
+func runPipeline(t testing.TB, cfg discovery.Config, lazy bool) *pipeline {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cfg.Cluster, cfg.Log = "hz-a-vm", log
@@ -38,6 +43,9 @@ func runWith(t testing.TB, cfg discovery.Config) *pipeline {
 	p, err := newPipeline(discovery.New(cfg), classes(process.Place{Region: "hangzhou", Center: "hz-a"}, "hz-a"), log)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !lazy {
+		p.renditions[0].renderer.EndLaziness()
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)

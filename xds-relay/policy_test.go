@@ -19,7 +19,7 @@ func TestAPolicyPassesASilentCanaryAndIsTakenBackFromAClientThatRejectsIt(t *tes
 	h.orders(t, "hz-a-vm", 1)
 	p, resources := run(t, h)
 	eventually(t, "1", func() string { return ports(t, resources) })
-	ctx, server, conn := startServe(t, serve.Config{View: p.renditions[0].served()})
+	ctx, server, conn := startServe(t, serve.Config{View: p.served(p.renditions[0])})
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

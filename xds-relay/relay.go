@@ -113,7 +113,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	}
 	metrics.MustRegister(r.cache)
 	r.xds, err = serve.New(serve.Config{
-		Name: config.Name, View: r.pipeline.renditions[0].served(), Choose: r.pipeline.choose, Supplement: r.cache.Supplement,
+		Name: config.Name, View: r.pipeline.served(r.pipeline.renditions[0]), Choose: r.pipeline.choose, Supplement: r.cache.Supplement,
 		Secret: func(n serve.Node, name string) ([]byte, bool) {
 			secret, ok := render.FileSecret(name, n.Metadata)
 			return secret.Body, ok

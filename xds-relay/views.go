@@ -35,7 +35,7 @@ type class struct {
 // class gets the default, so the resources of this must suit the least capable one. To serve another class, add it here.
 func classes(at process.Place, cluster string) []class {
 	return []class{
-		{view: render.View{Class: render.ClassGRPC, Region: at.Region, Center: at.Center, Cluster: cluster}},
+		{view: render.View{Class: render.ClassGRPC, Region: at.Region, Center: at.Center, Cluster: cluster, Lazy: true}},
 		{
 			view:      render.View{Class: render.ClassEnvoy, Region: at.Region, Center: at.Center, Cluster: cluster},
 			takes:     func(n serve.Node) bool { return n.Agent == "envoy" },
@@ -140,7 +140,7 @@ func (p *pipeline) rendition(c class) (*rendition, error) {
 	}
 	r.missed = map[string]bool{}
 	r.open = sync.OnceValues(func() (*serve.View, error) {
-		view := r.served()
+		view := p.served(r)
 		if c.view.Center != home {
 			view.Class += " in " + c.view.Center
 		}
@@ -196,7 +196,7 @@ func (r *rendition) update(u discovery.Update, reports bool) (err error) {
 }
 
 // served returns the resources in the form that package serve needs.
-func (r *rendition) served() serve.View {
+func (p *pipeline) served(r *rendition) serve.View {
 	return serve.View{
 		Class: r.view.Class.String(), Listeners: r.listeners, Resources: r.resources, Since: render.Since,
 		Clusters: render.Clusters, Demand: r.demand,
@@ -205,6 +205,7 @@ func (r *rendition) served() serve.View {
 			return serve.Bare(bare), ok
 		},
 		OnDemand: body(func(typeURL, name string) (render.Resource, bool) { return render.OnDemand(typeURL, name, r.view) }),
+		Need:     p.needOf(r),
 		Follows:  r.view.ListenerBasis,
 		Derive: func(listener string, routes []byte) ([]byte, bool) {
 			resource, err := r.view.DerivedListener(listener, routes)

@@ -54,7 +54,7 @@ func TestDataPlanesOfAnotherCenterPreferTheirOwnEndpoints(t *testing.T) {
 	h.orders(t, "hz-a-vm", 1)
 	far := h.orders(t, "sh-a-vm", 2)
 	p := runWith(t, discovery.Config{Feeds: h, SilentAfter: time.Hour})
-	ctx, _, conn := startServe(t, serve.Config{View: p.renditions[0].served(), Choose: p.choose})
+	ctx, _, conn := startServe(t, serve.Config{View: p.served(p.renditions[0]), Choose: p.choose})
 	first := func(center string) string {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()

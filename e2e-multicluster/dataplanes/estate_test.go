@@ -73,16 +73,20 @@ func startEstate(t testing.TB) *estate {
 }
 
 // startEstateOf is like startEstate, for any estate file. The data planes will be in the center callersIn.
-func startEstateOf(t testing.TB, text, callersIn string) *estate {
+func startEstateOf(t testing.TB, text, callersIn string, options ...func(*dev.Config)) *estate {
 	t.Helper()
 	e := &estate{T: t, binary: executable(t, "PENTAD_BINARY"), data: t.TempDir(), services: []string{service}, callersIn: callersIn}
 	file := filepath.Join(e.data, "small.yaml")
 	e.must(os.WriteFile(file, []byte(text), 0o644))
-	var err error
-	e.site, err = dev.Open(dev.Config{
+	config := dev.Config{
 		Estate: file, Data: filepath.Join(e.data, "estate"), Binary: e.binary, Out: io.Discard, Log: slog.New(slog.DiscardHandler),
 		StopGrace: patience, LocalRegistries: true,
-	})
+	}
+	for _, option := range options {
+		option(&config)
+	}
+	var err error
+	e.site, err = dev.Open(config)
 	e.must(err)
 	t.Cleanup(func() {
 		e.site.Close()

@@ -28,6 +28,8 @@ type Renderer struct {
 	view   View
 	served map[string]rendering
 	failed map[string]Failure
+	// needed is nil if every service is rendered.
+	needed *needed
 	// front is 1 more than the catalog's PublicVersion from which the front of gateways was rendered.
 	front uint64
 	// public has the services in the front.
@@ -53,7 +55,11 @@ func New(v View) (*Renderer, error) {
 	if err := v.Validate(); err != nil {
 		return nil, fmt.Errorf("renderer: %w", err)
 	}
-	return &Renderer{view: v, served: map[string]rendering{}, failed: map[string]Failure{}}, nil
+	r := &Renderer{view: v, served: map[string]rendering{}, failed: map[string]Failure{}}
+	if v.Lazy {
+		r.needed = new(needed)
+	}
+	return r, nil
 }
 
 // View returns the view that the renderer renders for.
@@ -63,7 +69,7 @@ func (r *Renderer) View() View { return r.view }
 // every feed up to its commit mark, because it removes every name that is missing. An error comes from the feed. Failed returns
 // services that can't be rendered. The feed of gateways is complete only after the next Update, which adds their front.
 func (r *Renderer) Begin(c Services, incarnation uint64, log *feed.Log) (feed.Position, error) {
-	fresh := Renderer{view: r.view, served: map[string]rendering{}, failed: map[string]Failure{}}
+	fresh := Renderer{view: r.view, needed: r.needed, served: map[string]rendering{}, failed: map[string]Failure{}}
 	var whole []feed.Change
 	for _, name := range c.Names() {
 		s, _ := c.Service(name)
@@ -155,6 +161,9 @@ func (r *Renderer) Refused() []Failure {
 }
 
 func (r *Renderer) render(name string, s *catalog.Service) (rendering, bool) {
+	if r.skips(s) {
+		return rendering{}, false
+	}
 	now, err := render(r.served[name], s, r.view)
 	if err == nil {
 		now.bare, err = bareForms(r.served[name], now, r.view)

@@ -63,6 +63,8 @@ type View struct {
 	// Samples says that package serve gives each data plane a sample of a large assignment (sampling.go). The feed must then take values
 	// of 32 MiB.
 	Samples bool
+	// Lazy says that a Renderer leaves out plain services until they are needed (lazy.go).
+	Lazy bool
 
 	// perCaller is endpointsPerCaller of the service that is rendered, and hashed says that it has a hashHeader.
 	perCaller uint32

@@ -157,12 +157,15 @@ func begin[S interface{ shared() *core }](st *stream, first *corev3.Node, open f
 	}
 	own = open(s.cfg, v.table)
 	core := own.shared()
+	core.base = v
 	if err := core.begin(v.View, node); err != nil {
 		return own, err
 	}
 	core.inbox.receiver = receiver{number: st.id, node: first.GetId(), identity: st.identity}
 	core.inbox.signal, core.budget = st.wake, st.budget
-	s.addSupplement(core, v)
+	if err := s.addSupplement(core, v); err != nil {
+		return own, err
+	}
 	core.beginDemand(node)
 	st.mu.Lock()
 	defer st.mu.Unlock()

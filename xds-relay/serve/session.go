@@ -44,6 +44,8 @@ type core struct {
 	cfg   Config
 	table *table
 	inbox *inbox
+	// base is the view without a supplement. It may be nil.
+	base *view
 	// budget is shared by all streams of the client's identity. units is the cost of the requests since the last check.
 	budget  *budget
 	units   int
@@ -308,6 +310,9 @@ func (s *core) subscribe(sub *subscription, names []string, star, wildcard, firs
 			return status.Errorf(codes.InvalidArgument, "resource_names: a name of type %s has %d bytes, but may have at most %d: %.64q...",
 				sub.kind.url, len(name), maxText, name)
 		}
+	}
+	if err := s.need(sub.kind.url, names, wildcard); err != nil {
+		return err
 	}
 	old, created := sub.set, false
 	var err error

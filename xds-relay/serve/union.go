@@ -33,13 +33,17 @@ type sources struct {
 const ProbeNode = "pentad sidecar"
 
 // addSupplement moves a new session to the union of its view and its supplement, if it has one.
-func (s *Server) addSupplement(c *core, base *view) {
+func (s *Server) addSupplement(c *core, base *view) error {
 	if s.cfg.Supplement == nil || c.inbox.node == ProbeNode {
-		return
+		return nil
 	}
 	added := s.cfg.Supplement(c.inbox.identity, base.Class)
 	if added == nil {
-		return
+		return nil
+	}
+	if err := c.need("", nil, true); err != nil { // the supplement must not take the name of a resource that isn't rendered yet
+		added.Close()
+		return err
 	}
 	u := s.views.join(c.inbox, base, added, s.cfg.faults)
 	u.update()
@@ -48,6 +52,7 @@ func (s *Server) addSupplement(c *core, base *view) {
 	if len(c.listeners) > 0 { // the view creates its listeners on demand, so the wildcard has only the added ones
 		c.listeners = append([]string{"*"}, c.listeners...)
 	}
+	return nil
 }
 
 // join adds a stream to a union, which it starts if necessary.

@@ -22,6 +22,9 @@ type View struct {
 	// Resources is the feed to serve: Kind is the type URL, Key the resource's name, Value an encoded google.protobuf.Any.
 	// Required.
 	Resources *feed.Log
+	// Need is called before a stream subscribes to all resources of a type, or to names that Resources lacks. It
+	// commits the missing resources that exist, and keeps them current from then on. It is nil if Resources always has everything.
+	Need func(names []string, all bool) error
 	// OnDemand returns the content of a resource that exists only because a client requests it, such as a gRPC server's Listener,
 	// as an encoded google.protobuf.Any. It returns false if there is none with this name. A record in Resources takes precedence.
 	// OnDemand must be pure: the same arguments give the same bytes, and it must not block. It may be nil.
