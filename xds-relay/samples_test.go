@@ -147,7 +147,7 @@ func largestResponse(callers []*subscriber) (most int64) {
 }
 
 func TestAChangeInALargeServiceIsSmallAndTheLoadStaysEven(t *testing.T) {
-	for _, agent := range []string{"gRPC Go", "envoy"} {
+	for agent, fewest := range map[string]int{"gRPC Go": 4, "envoy": 1} {
 		t.Run(agent, func(t *testing.T) {
 			h := newHeld(t)
 			log := largeService(t, h, 10_000, `"endpointsPerCaller":0`)
@@ -156,7 +156,7 @@ func TestAChangeInALargeServiceIsSmallAndTheLoadStaysEven(t *testing.T) {
 			setPolicy(t, h, `"endpointsPerCaller":1000`)
 			eventually(t, "true", func() string { return fmt.Sprint(largestResponse(callers) <= 32_000) })
 			commit(t, log, sliceRecord(t, "orders", 0, 99))
-			for len(callers) > 0 {
+			for len(callers) >= fewest {
 				expectEven(t, 9999, callers...)
 				if got := largestResponse(callers); len(callers) >= 10 && got > 32_000 {
 					t.Errorf("one of %d callers got %d bytes, want at most 32 KB", len(callers), got)
@@ -175,8 +175,8 @@ func TestCallersTogetherGetAServiceThatIsTooLargeForOne(t *testing.T) {
 	largeService(t, h, 100_000, `"endpointsPerCaller":0`)
 	r := startRelay(t, h)
 	libraries, proxies := r.callers(t, "gRPC Go", 1), r.callers(t, "envoy", 3)
-	libraries[0].expect(t, 10_000)
-	expectEven(t, 100_000, append(libraries, r.callers(t, "gRPC Go", 9)...)...)
+	libraries[0].expect(t, 2500)
+	expectEven(t, 100_000, append(libraries, r.callers(t, "gRPC Go", 39)...)...)
 	expectEven(t, 100_000, proxies...)
 	if got := largestResponse(proxies); got > feed.MaxValue {
 		t.Errorf("an Envoy got %d bytes, which no sidecar can store", got)

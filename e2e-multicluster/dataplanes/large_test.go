@@ -164,9 +164,9 @@ func BenchmarkAServiceOf100000Endpoints(b *testing.B) {
 		}
 		f.expectLookups(instances)
 		library, reached, begun := f.libraries(1)[0], map[string]bool{}, time.Now()
-		for len(reached) < instances/12 { // most of the tenth that a lone caller gets
+		for len(reached) < min(instances, 2500) { // all that a lone caller gets
 			got, _ := library.call(anyMethod)
-			if reached[got] = true; !strings.HasPrefix(got, "127.") {
+			if reached[got] = true; !strings.HasPrefix(got, "127.") || time.Since(begun) > 5*patience {
 				b.Fatalf("grpc-go, after %d instances: got %s", len(reached), got)
 			}
 		}

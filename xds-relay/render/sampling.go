@@ -10,8 +10,9 @@ import (
 	"pentad.dev/pentad/xds-relay/internal/sample"
 )
 
-// maxGRPCEndpoints limits a sample for gRPC, which connects to every endpoint of the priority that it uses.
-const maxGRPCEndpoints = 10_000
+// maxGRPCEndpoints limits a sample for gRPC, which connects to every endpoint of the priority that it uses. In grpc-go, each
+// new connection rebuilds the picker from all of them (balancer/endpointsharding).
+const maxGRPCEndpoints = 2500
 
 // withSamples returns the view in which the endpoints of a service with this policy are rendered. The policy may be nil.
 func (v View) withSamples(policy *v1alpha1.ServicePolicySpec) View {
@@ -28,7 +29,7 @@ func (v View) encodeEndpoints(all *endpointv3.ClusterLoadAssignment) (Resource, 
 	limits := sample.Limits{Bytes: maxBytes}
 	switch v.Class { // gateways ignore the policy, because their loads are high and unequal
 	case ClassGRPC:
-		limits.Wanted, limits.Endpoints = v.perCaller, maxGRPCEndpoints
+		limits.Wanted, limits.Endpoints = v.perCaller, max(v.perCaller, maxGRPCEndpoints)
 	case ClassEnvoy:
 		limits.Wanted = v.perCaller
 	}
