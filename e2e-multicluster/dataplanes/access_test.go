@@ -297,7 +297,7 @@ func (s *checkedShop) checkRenewal() {
 	// A certificate with another name shows that it is used. Calls to the second port need a new connection.
 	first, next := s.issueWorkload("checkout"), s.issueWorkload("gateway")
 	proxy := s.runEnvoy("envoy", "renewing", s.withoutSidecar(first)...)
-	s.becomes("a call with the first certificate", "checkout", s.requesting(nil, proxy.egress, "GET /", "Host", "orders"))
+	s.is("the first call, with the first certificate", "checkout", s.requesting(nil, proxy.egress, "GET /", "Host", "orders"))
 	s.must(errors.Join(os.Rename(next.Key, first.Key), os.Rename(next.Cert, first.Cert)))
 	until(s.T, "Envoy reads the next certificate", func() error {
 		text, err := proxy.page("/certs")

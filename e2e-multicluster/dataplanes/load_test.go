@@ -201,7 +201,9 @@ func TestServersCountTheCallsThatEnvoyAndGoMake(t *testing.T) {
 	const direct, besideSidecar = "Envoy with delta", "Envoy with state of the world"
 	e := startLoadEstate(t, direct, besideSidecar, "Go")
 	socket, _ := e.sidecar()
-	e.proxy("delta")
+	// Envoy reports a cluster only from the next interval on, so an exact count of first calls needs a declared service.
+	e.applyPolicies("{metadata: {name: web}, spec: {service: web, calls: [refusing.load]}}")
+	e.startProxy("delta", append(e.directly(e.site.Relays(center)...), "--secrets", t.TempDir(), "--workload", "web")...)
 	e.startProxy("state of the world", "--sidecar", socket)
 	e.startProgram("Go", e.command("Go", ""), e.directly(e.site.Relays(center)...)...)
 	goPlane, envoyPlane := e.planes[2], e.planes[0]
