@@ -31,6 +31,12 @@ func (s TrafficShifts) Decide(ctx context.Context, name, action string, decision
 	return s.decide(ctx, name, action, &decision)
 }
 
+// Extend proposes a later end or higher peaks. To put them in force, call Approve with status.proposal.planHash.
+func (s TrafficShifts) Extend(ctx context.Context, name string, proposal v1alpha1.ShiftProposal) (*v1alpha1.TrafficShift, error) {
+	proposal.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("ShiftProposal"))
+	return s.decide(ctx, name, v1alpha1.ShiftExtend, &proposal)
+}
+
 // Explain returns the plan of a shift with the present load, as the server that answers first sees it. It needs no leader.
 func (s TrafficShifts) Explain(ctx context.Context, name string) (*answers.Shift, error) {
 	found := &answers.Shift{}

@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 	_ "time/tzdata" // the time zones of shifts, for machines and images without a database of them
 
 	"github.com/spf13/cobra"
@@ -11,18 +14,20 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/object"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process/backoff"
+	"pentad.dev/pentad/unitization/shift"
 )
 
 func newShiftCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shift",
-		Short: "Move load for a while: list, explain, approve, roll back, resume or end traffic shifts",
+		Short: "Move load for a while: list, explain, approve, extend, roll back, resume or end traffic shifts",
 		Long: `A TrafficShift is an object of the API. It moves load between centers for a while, and takes it back. Apply one (see
 docs/examples), look at its plan, and approve it. See docs/guides/traffic/sale.md.`,
 		Args: cli.ExactArgs(),
 	}
 	cmd.AddCommand(object.Commands(v1alpha1.KindTrafficShift, (*client.Client).TrafficShifts)...)
-	cmd.AddCommand(newShiftExplainCommand(), newShiftApproveCommand(),
+	cmd.AddCommand(newShiftExplainCommand(), newShiftApproveCommand(), newShiftExtendCommand(),
 		newShiftDecisionCommand(v1alpha1.ShiftRollback, "Take the weights back, as far as the old centers have room; the shards stay",
 			"take all weights back, even if the old centers lack room or their load is unknown"),
 		newShiftDecisionCommand(v1alpha1.ShiftResume, "Begin the ramp again after a rollback", ""),
@@ -46,39 +51,71 @@ func newShiftApproveCommand() *cobra.Command {
 	var hash string
 	cmd := &cobra.Command{
 		Use:   "approve NAME",
-		Short: "Approve the plan of a shift, so that it begins at its start",
+		Short: "Approve the plan of a shift, so that it begins at its start, or approve its extension",
 		Long: `Show the plan, and ask for a confirmation. The approval includes the switchovers that move the shards out and back. With
 --plan-hash the command doesn't ask: it approves the plan with that hash, and fails if the plan is another one.`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			found, err := c.TrafficShifts().Explain(cmd.Context(), args[0])
-			if hash != "" && err == nil { // an approval by hash doesn't depend on the explanation
-				writeShiftWarnings(cmd.ErrOrStderr(), found)
-			}
-			if hash == "" {
-				if err != nil {
-					return err
-				}
-				if hash = found.PlanHash; found.Phase == string(v1alpha1.ShiftPlanned) {
-					if err := writeShift(cmd.OutOrStdout(), found); err != nil {
-						return err
-					}
-					if err := confirm(cmd, "Approve "+found.Name+"?"); err != nil {
-						return err
-					}
-				}
+			hash, err := reviewShift(cmd, c, args[0], hash)
+			if err != nil {
+				return err
 			}
 			s, err := c.TrafficShifts().Approve(cmd.Context(), args[0], hash)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", s.Name, s.Status.Phase)
+			if s.Status.Extension != nil || s.Status.Proposal != nil {
+				fmt.Fprintf(cmd.OutOrStdout(), "It ends at %s.\n", s.SpecInForce().End)
+			}
 			cli.WriteWaiting(cmd.OutOrStdout(), s)
 			return nil
 		}),
 	}
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
 	return cmd
+}
+
+// reviewShift shows the plan or the proposal that waits for approval, and returns the hash to approve. With a hash, it only warns.
+func reviewShift(cmd *cobra.Command, c *client.Client, name, hash string) (string, error) {
+	found, err := explainTried(cmd, c, name)
+	if err != nil {
+		if hash != "" { // an approval by hash doesn't depend on the explanation
+			err = nil
+		}
+		return hash, err
+	}
+	question := "Approve " + name + "?"
+	switch p := found.Proposal; {
+	case p != nil && (hash == "" || hash == p.PlanHash):
+		found, question = p, "Extend "+name+" to this plan?"
+	case hash == "" && found.Phase != string(v1alpha1.ShiftPlanned):
+		return found.PlanHash, nil
+	}
+	if hash != "" {
+		writeShiftWarnings(cmd.ErrOrStderr(), found)
+		return hash, nil
+	}
+	if err := writeShift(cmd.OutOrStdout(), found); err != nil {
+		return "", err
+	}
+	return found.PlanHash, confirm(cmd, question)
+}
+
+// explainTried gives agents a few seconds to try the queries of a new shift.
+func explainTried(cmd *cobra.Command, c *client.Client, name string) (*answers.Shift, error) {
+	const rounds = 5
+	untried := func(c answers.ShiftCheck) bool { return strings.HasSuffix(c.Why, shift.NotTried) }
+	for round := 0; ; round++ {
+		found, err := c.TrafficShifts().Explain(cmd.Context(), name)
+		if err != nil || round == rounds || !slices.ContainsFunc(found.Checks, untried) {
+			return found, err
+		}
+		if round == 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "waiting up to %d s for the agents to try the queries\n", rounds)
+		}
+		backoff.Sleep(cmd.Context(), time.Second)
+	}
 }
 
 // newShiftDecisionCommand returns the command for an action. force describes the flag --force, or is empty if there is none.

@@ -27,6 +27,8 @@ type Shift struct {
 	Checks []ShiftCheck `json:"checks,omitempty"`
 	// Problems would stop the shift if nothing changed.
 	Problems []ShiftProblem `json:"problems,omitempty"`
+	// Proposal is the plan with the extension that waits for approval, if there is one.
+	Proposal *Shift `json:"proposal,omitempty"`
 }
 
 // ShiftService is one service of a shift. Loads are in calls a second, and shares are fractions of 1.

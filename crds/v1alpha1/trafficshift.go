@@ -141,7 +141,7 @@ const (
 // Ended reports whether a shift in this phase has ended.
 func (p ShiftPhase) Ended() bool { return p == ShiftDone || p == ShiftMissed }
 
-// Running reports whether a shift in this phase has begun and has not ended. Relays and agents know only running shifts.
+// Running reports whether a shift in this phase has begun and has not ended. Only a running shift steers calls.
 func (p ShiftPhase) Running() bool {
 	return p != "" && p != ShiftPlanned && p != ShiftScheduled && !p.Ended()
 }
@@ -164,6 +164,15 @@ type TrafficShiftStatus struct {
 	// approvedAt is the time of the approval.
 	// +optional
 	ApprovedAt *metav1.Time `json:"approvedAt,omitempty"`
+	// extension has the end and the peaks that a later approval has put in force.
+	// +optional
+	Extension *ShiftExtension `json:"extension,omitempty"`
+	// proposal is an extension that waits for its approval.
+	// +optional
+	Proposal *ShiftExtension `json:"proposal,omitempty"`
+	// triesQueries says that agents run the queries of spec.checks although the shift hasn't begun.
+	// +optional
+	TriesQueries bool `json:"triesQueries,omitempty"`
 	// sequence counts the changes of the state.
 	// +optional
 	Sequence   int64 `json:"sequence,omitempty"`
@@ -300,7 +309,7 @@ type ShiftDecision struct {
 	metav1.TypeMeta `json:",inline"`
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	// planHash is the status.planHash of the plan that the operator has seen. Only approve needs it.
+	// planHash is the status.planHash, or the status.proposal.planHash, of the plan that the operator has seen. Only approve needs it.
 	// +optional
 	PlanHash string `json:"planHash,omitempty"`
 	// reason becomes a part of status.message.

@@ -51,6 +51,7 @@ var trafficShiftKind = &description[*TrafficShift, TrafficShiftSpec, TrafficShif
 	},
 	Actions: map[string]func() runtime.Object{
 		ShiftApprove: newShiftDecision, ShiftRollback: newShiftDecision, ShiftResume: newShiftDecision, ShiftEnd: newShiftDecision,
+		ShiftExtend: func() runtime.Object { return &ShiftProposal{} },
 	},
 
 	Scope: (*Scope).addShift,
@@ -62,7 +63,7 @@ var trafficShiftKind = &description[*TrafficShift, TrafficShiftSpec, TrafficShif
 		{"Services", "The services whose load moves.", func(s *TrafficShift) any {
 			return few(s.Spec.Services, func(service ShiftService) string { return service.Name })
 		}},
-		{"End", "When everything goes back.", func(s *TrafficShift) any { return orUnset(s.Spec.End) }},
+		{"End", "When everything goes back.", func(s *TrafficShift) any { return orUnset(s.SpecInForce().End) }},
 		{"Message", "What it did last, or what it waits for.", func(s *TrafficShift) any { return orUnset(s.Status.Message) }},
 	},
 	Wide: []column[*TrafficShift]{
@@ -156,7 +157,8 @@ func validateTrafficShiftUpdate(shift, old *TrafficShift) field.ErrorList {
 		return nil
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("spec"),
-		"can't be changed, because an approval is for one plan: end or delete this shift, and create another one")}
+		"can't be changed, because an approval is for one plan: end or delete this shift, and create another one. "+
+			"For a later end or a higher peak, run `pentad shift extend "+shift.Name+"`")}
 }
 
 // validateTrafficShiftReferences checks a shift only when it is created. If a policy loses its capacity later, the ramp waits.
@@ -196,7 +198,7 @@ func ShiftConflicts(shift *TrafficShift, lookup Lookup) (errs field.ErrorList) {
 			if _, shared := other.Spec.Service(service.Name); shared {
 				errs = append(errs, duplicate(field.NewPath("spec", "services").Index(i).Child("name"), service.Name, fmt.Sprintf(
 					"traffic shift %q moves this service until %s, and a service has one shift at a time: choose other times, or end that shift",
-					other.Name, other.Spec.End)))
+					other.Name, other.SpecInForce().End)))
 			}
 		}
 	}

@@ -22,9 +22,9 @@ func (s *TrafficShift) Starts() time.Time {
 	return s.CreationTimestamp.Time
 }
 
-// Ends returns the end of a valid shift.
+// Ends returns the end of a valid shift, with its extension.
 func (s *TrafficShift) Ends() time.Time {
-	at, _ := time.Parse(time.RFC3339, s.Spec.End)
+	at, _ := time.Parse(time.RFC3339, s.SpecInForce().End)
 	return at
 }
 
@@ -32,6 +32,18 @@ func (s *TrafficShift) Ends() time.Time {
 // ValidateTrafficShift must not do.
 func ShiftTimeErrors(shift *TrafficShift) field.ErrorList {
 	return periodErrors(shift.Spec.TimeZone, shift.Spec.Start, shift.Spec.End)
+}
+
+// ResolveTime returns a time with its offset. It accepts the same forms as spec.end, and reads the database of time zones.
+func (s *TrafficShiftSpec) ResolveTime(text string) (string, error) {
+	at, problem := resolveTime(text, s.TimeZone)
+	if problem != "" && s.TimeZone == "" {
+		problem = "must be a time with an offset, as in " + s.End + ", because the shift has no time zone"
+	}
+	if problem != "" {
+		return "", fmt.Errorf("%q %s", text, problem)
+	}
+	return at.Format(time.RFC3339), nil
 }
 
 // addOffsets rewrites each valid time with its offset.

@@ -796,6 +796,16 @@ func (in ShiftEvent) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftExtension) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftExtension"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ShiftProposal) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ShiftProposal"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ShiftRow) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ShiftRow"
 }

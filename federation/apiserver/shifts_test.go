@@ -13,10 +13,10 @@ import (
 )
 
 // withShifts returns a server with five centers, and policies for the services catalog and plain. Only catalog has a capacity.
-func withShifts(t *testing.T) *served {
+func withShifts(t *testing.T, level uint32) *served {
 	t.Helper()
 	e := newEstate(t, 1)
-	e.conditioned()
+	e.raiseTo(level)
 	s := serve(t, newAuthority(t), e.members[0])
 	s.ready(t)
 	unitized(t, s.client(AdminGroup))
@@ -48,7 +48,7 @@ func (s *served) applyShift(t *testing.T, name string, lines ...string) answer {
 
 func TestInvalidShiftsAreRefusedByField(t *testing.T) {
 	t.Parallel()
-	s := withShifts(t)
+	s := withShifts(t, v1alpha1.ShiftsLevel)
 	for _, c := range []struct{ line, field, words string }{
 		{"weights: {hz-a: 40, sz-a: 50}", "spec.weights", "must sum to 100, not 90"},
 		{"weights: {hz-a: 0, sz-a: 100}", "spec.weights[hz-a]", "drain it"},
@@ -81,7 +81,7 @@ func TestInvalidShiftsAreRefusedByField(t *testing.T) {
 
 func TestAShiftIsApprovedByItsHashAndExcludesOthers(t *testing.T) {
 	t.Parallel()
-	s := withShifts(t)
+	s := withShifts(t, v1alpha1.ShiftsLevel)
 	shifts, ctx := s.client(AdminGroup).TrafficShifts(), t.Context()
 	var made *v1alpha1.TrafficShift
 	for range 2 { // applying it again changes nothing, although times and numbers are stored in another spelling
@@ -128,5 +128,59 @@ func TestAShiftIsApprovedByItsHashAndExcludesOthers(t *testing.T) {
 	ended, err := shifts.Decide(ctx, "sale", v1alpha1.ShiftEnd, v1alpha1.ShiftDecision{Reason: "called off"})
 	if err != nil || ended.Status.Phase != v1alpha1.ShiftDone || !strings.Contains(ended.Status.Message, "called off") {
 		t.Errorf("ended: %+v, %v", ended, err)
+	}
+}
+
+func TestAnExtensionHoldsOnlyAfterItsOwnApproval(t *testing.T) {
+	t.Parallel()
+	s := withShifts(t, 5)
+	shifts, ctx := s.client(AdminGroup).TrafficShifts(), t.Context()
+	must := func(o *v1alpha1.TrafficShift, err error) *v1alpha1.TrafficShift {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o
+	}
+	const end = "2037-11-12T06:00:00+01:00"
+	s.applyShift(t, "sale")
+	s.applyShift(t, "next", "start: 2037-11-13T00:00", "end: 2037-11-14T00:00")
+	if _, err := shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{End: end}); !apierrors.IsInvalid(err) {
+		t.Errorf("before the first approval: got %v, want it refused", err)
+	}
+	for _, name := range []string{"sale", "next"} {
+		must(shifts.Approve(ctx, name, must(shifts.Get(ctx, name, metav1.GetOptions{})).Status.PlanHash))
+	}
+	for words, p := range map[string]v1alpha1.ShiftProposal{
+		"must be after the present end": {End: "2037-11-11T00:00:00Z"},
+		"must be a time as in":          {End: "tomorrow"},
+		`"next" moves this service`:     {End: "2037-11-13T12:00:00Z"},
+		"above the present peak, 90000": {End: end, Peaks: map[string]int64{"catalog": 5}},
+		"a service in spec.services":    {Peaks: map[string]int64{"plain": 5}},
+	} {
+		if _, err := shifts.Extend(ctx, "sale", p); !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), words) {
+			t.Errorf("%+v: got %v, want %s", p, err, words)
+		}
+	}
+	replaced := must(shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{End: end})).Status.Proposal
+	o := must(shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{Peaks: map[string]int64{"catalog": 120000}}))
+	if _, err := shifts.Approve(ctx, "sale", replaced.PlanHash); !apierrors.IsConflict(err) {
+		t.Errorf("a replaced proposal: got %v, want a conflict", err)
+	}
+	if o := must(shifts.Approve(ctx, "sale", o.Status.PlanHash)); o.Status.Extension != nil {
+		t.Errorf("repeating the first approval has extended the shift: %+v", o.Status.Extension)
+	}
+	must(shifts.Approve(ctx, "sale", o.Status.Proposal.PlanHash))
+	o = must(shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{End: end}))
+	for range 2 {
+		must(shifts.Approve(ctx, "sale", o.Status.Proposal.PlanHash))
+	}
+	if a := s.applyShift(t, "sale"); a.code != http.StatusOK {
+		t.Errorf("applying the old file: %d %s", a.code, a.body)
+	}
+	must(shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{Peaks: map[string]int64{"catalog": 500000}}))
+	o = must(shifts.Extend(ctx, "sale", v1alpha1.ShiftProposal{}))
+	if spec := o.SpecInForce(); spec.End != end || spec.Services[0].Peak != 120000 || o.Status.Proposal != nil || len(o.Status.History) != 4 {
+		t.Errorf("after two extensions and a withdrawn one: %+v", o.Status)
 	}
 }

@@ -29,7 +29,7 @@ func (v View) Compatible(command *intentpb.Command) *intentpb.Command {
 		approve := proto.CloneOf(command.GetApprove())
 		approve.IgnorePrecheck = false
 		old.Operation = &intentpb.Command_Approve{Approve: approve}
-	case a.GetKind() == v1alpha1.KindTrafficShift:
+	case a.GetKind() == v1alpha1.KindTrafficShift && a.GetAction() != v1alpha1.ShiftExtend:
 		var d v1alpha1.ShiftDecision
 		if json.Unmarshal(a.GetBody(), &d) == nil {
 			old.Operation = &intentpb.Command_DecideShift{DecideShift: &intentpb.DecideShift{

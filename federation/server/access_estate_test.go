@@ -41,7 +41,7 @@ var resourcesOfRights = map[string]string{
 	"policy": "servicepolicies",
 	"edit":   "applications unitizations",
 	"operate": `switchovers switchovers/approve switchovers/abort
-		trafficshifts trafficshifts/approve trafficshifts/rollback trafficshifts/resume trafficshifts/end
+		trafficshifts trafficshifts/approve trafficshifts/rollback trafficshifts/resume trafficshifts/end trafficshifts/extend
 		recoveries recoveries/approve recoveries/retry recoveries/skip recoveries/abort recoveryplans/approve recoveryplans/revoke
 		applications/approve applications/pause applications/resume applications/rollback applications/retry applications/confirm removals/confirm`,
 	"glass":  "estates/break-glass",

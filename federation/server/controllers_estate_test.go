@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/model"
 )
 
 func TestTheLeaderRunsShiftsAndRegistriesBelowAndAtLevel5(t *testing.T) {
@@ -41,7 +43,11 @@ func TestTheLeaderRunsShiftsAndRegistriesBelowAndAtLevel5(t *testing.T) {
 			create(t, c.TrafficShifts().Resource, &v1alpha1.TrafficShift{ObjectMeta: named("sale"), Spec: v1alpha1.TrafficShiftSpec{
 				End: time.Now().Add(time.Hour).UTC().Format(time.RFC3339), Weights: map[string]int32{"hz-a": 100},
 				Services: []v1alpha1.ShiftService{{Name: "search", Peak: 10}},
+				Checks:   []v1alpha1.ShiftCheck{{Query: "paid", Min: &v1alpha1.Decimal{Text: "1"}}},
 			}})
+			if _, tried := e.servers[0].machine.Feed().Get(model.KindShift, "sale"); tried != (level == 5) {
+				t.Errorf("agents get the query before the approval: %v, want that only at level 5", tried)
+			}
 			plan, err := c.TrafficShifts().Explain(ctx, "sale")
 			if err != nil {
 				t.Fatal(err)
@@ -59,6 +65,10 @@ func TestTheLeaderRunsShiftsAndRegistriesBelowAndAtLevel5(t *testing.T) {
 				})
 			}
 			reaches(v1alpha1.KindTrafficShift, string(v1alpha1.ShiftPreparing))
+			_, err = c.TrafficShifts().Extend(ctx, "sale", v1alpha1.ShiftProposal{Peaks: map[string]int64{"search": 20}})
+			if level == 5 && err != nil || level == 4 && !strings.Contains(fmt.Sprint(err), "level 5") {
+				t.Errorf("an extension: got %v, want it to need level 5", err)
+			}
 			if _, err := c.TrafficShifts().Decide(ctx, "sale", v1alpha1.ShiftEnd, v1alpha1.ShiftDecision{Force: true}); err != nil {
 				t.Fatal(err)
 			}

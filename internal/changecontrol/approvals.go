@@ -57,6 +57,9 @@ func subjectOf(object v1alpha1.Object) subject {
 	case *v1alpha1.Switchover:
 		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.PhasePlanned)
 	case *v1alpha1.TrafficShift:
+		if p := o.Status.Proposal; p != nil {
+			return open(&o.Status.Approvals, p.PlanHash, true)
+		}
 		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.ShiftPlanned)
 	case *v1alpha1.Recovery:
 		return open(&o.Status.Approvals, o.Status.PlanHash, !o.Status.Phase.Ended())

@@ -77,8 +77,8 @@ func (r Request) wayOut(object v1alpha1.Object, action string) bool {
 	switch o := object.(type) {
 	case *v1alpha1.Switchover:
 		return action != approve || o.Spec.Mode == v1alpha1.SwitchoverDisaster
-	case *v1alpha1.TrafficShift:
-		return action != approve
+	case *v1alpha1.TrafficShift: // an extension keeps what runs, and sales run during freezes
+		return action != approve || o.Status.Phase != v1alpha1.ShiftPlanned
 	case *v1alpha1.Recovery:
 		return action != approve || o.Spec.Mode == v1alpha1.SwitchoverDisaster || o.Status.StartedAt != nil
 	case *v1alpha1.RecoveryPlan:

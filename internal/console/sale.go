@@ -200,7 +200,7 @@ func (d saleDecision) path() string {
 // applies reports whether the decision would change the shift. Force is offered only for what a rollback has left.
 func (d saleDecision) applies(o *v1alpha1.TrafficShift) bool {
 	if d.action == v1alpha1.ShiftApprove {
-		return o.Status.Phase == v1alpha1.ShiftPlanned
+		return o.Status.Phase == v1alpha1.ShiftPlanned || o.Status.Proposal != nil
 	}
 	next, _ := shift.Decide(o, shift.Order{Action: d.action, Force: d.force})
 	return next != nil && (!d.force || o.Status.Phase == v1alpha1.ShiftRolledBack)
@@ -224,13 +224,19 @@ func (d saleDecision) prepare(ctx context.Context, v *view) (*confirmation, erro
 			return nil, err
 		}
 	}
+	effect := v.Word(d.effect)
 	if d.action == v1alpha1.ShiftApprove {
+		if p := o.Status.Proposal; p != nil {
+			if plan, effect = plan.Proposal, shift.DescribeProposal(o); plan == nil || plan.PlanHash != p.PlanHash {
+				return nil, refuse(http.StatusConflict, v.T("This action does not apply now: %s", o.Status.Message))
+			}
+		}
 		c.shown, decision.PlanHash, args = plan.PlanHash, plan.PlanHash, append(args, "--plan-hash", plan.PlanHash)
 	}
 	if d.force {
 		c.typed, args = o.Name, append(args, "--force")
 	}
-	c.body, c.command, c.back = withWaiting(v, o, saleConfirmation(v, v.Word(d.effect), o, plan)), commandLine(args...), "/sale/"+o.Name
+	c.body, c.command, c.back = withWaiting(v, o, saleConfirmation(v, effect, o, plan)), commandLine(args...), "/sale/"+o.Name
 	c.do = func() error {
 		_, err := shifts.Decide(ctx, o.Name, d.action, decision)
 		return err

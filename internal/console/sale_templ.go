@@ -194,9 +194,9 @@ func shiftsPage(v *view, open int, p paged[*v1alpha1.TrafficShift]) templ.Compon
 							return templ_7745c5c3_Err
 						}
 						var templ_7745c5c3_Var11 string
-						templ_7745c5c3_Var11, templ_7745c5c3_Err = templ.JoinStringErrs(saleTime(v, o.Spec.End))
+						templ_7745c5c3_Var11, templ_7745c5c3_Err = templ.JoinStringErrs(saleTime(v, o.SpecInForce().End))
 						if templ_7745c5c3_Err != nil {
-							return templ.Error{Err: templ_7745c5c3_Err, FileName: `sale.templ`, Line: 32, Col: 48}
+							return templ.Error{Err: templ_7745c5c3_Err, FileName: `sale.templ`, Line: 32, Col: 57}
 						}
 						_, templ_7745c5c3_Err = templ_7745c5c3_Buffer.WriteString(templ.EscapeString(templ_7745c5c3_Var11))
 						if templ_7745c5c3_Err != nil {

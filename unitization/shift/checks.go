@@ -24,6 +24,10 @@ func (w *Watch) judge(o *v1alpha1.TrafficShift, seen Seen, calls map[string]map[
 	}
 	anywhere = slices.Compact(slices.Sorted(slices.Values(anywhere)))
 	for i, check := range o.Spec.Checks {
+		if tries(o, check) {
+			all = append(all, tryQuery(check, w.readings(o, i, seen.Now), r.gaining()))
+			continue
+		}
 		if check.MaxErrorPercent == nil && check.MaxMeanLatency == nil {
 			all = append(all, judgeQuery(check, w.readings(o, i, seen.Now), anywhere, w.broken))
 			continue

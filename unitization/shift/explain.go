@@ -15,7 +15,7 @@ import (
 func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 	out := answers.Shift{
 		Name: o.Name, Phase: string(o.Status.Phase), PlanHash: o.Status.PlanHash, Waits: Next(o, seen).Waits,
-		Start: o.Spec.Start, End: o.Spec.End, TimeZone: o.Spec.TimeZone, Hold: o.Spec.Ramp.HoldFor().String(),
+		Start: o.Spec.Start, End: o.SpecInForce().End, TimeZone: o.Spec.TimeZone, Hold: o.Spec.Ramp.HoldFor().String(),
 	}
 	if n := len(o.Status.History); n > 0 {
 		out.Message, out.Since = o.Status.History[n-1].Message, o.Status.History[n-1].Time.Time
@@ -30,7 +30,7 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 	r := newRun(o, seen)
 	r.plan() // before the start, this finds the centers that have calls now
 	loads := r.atPeak(r.atGoal())
-	for _, spec := range o.Spec.Services {
+	for _, spec := range r.spec.Services {
 		out.Services = append(out.Services, r.explainSteered(spec, loads[spec.Name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(loads)) {
@@ -41,16 +41,22 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 		}
 	}
 	for i, verdict := range seen.Checks {
-		if !o.Status.Phase.Running() {
+		switch {
+		case tries(o, o.Spec.Checks[i]):
+			if verdict.Is != Good {
+				out.Warnings = append(out.Warnings, fmt.Sprintf("spec.checks[%d] may stop the ramp: %s", i, verdict.Why))
+			}
+		case !o.Status.Phase.Running():
 			verdict = Verdict{Unknown, "checks run from the start"}
-		} else if verdict.Why == nothingToJudge {
+		case verdict.Why == nothingToJudge:
 			verdict.Is = Unknown
 		}
 		out.Checks = append(out.Checks, answers.ShiftCheck{Check: DescribeCheck(o.Spec.Checks[i]), Answer: string(verdict.Is), Why: verdict.Why})
 	}
 	if o.Status.Phase != v1alpha1.ShiftReturning {
-		out.Warnings, out.Problems = r.warnings(), r.problems()
+		out.Warnings, out.Problems = append(r.warnings(), out.Warnings...), r.problems()
 	}
+	explainProposal(&out, o, seen)
 	return out
 }
 

@@ -42,7 +42,7 @@ type run struct {
 }
 
 func newRun(o *v1alpha1.TrafficShift, seen Seen) *run {
-	r := &run{shift: o, spec: &o.Spec, seen: seen, state: *o.Status.ShiftState.DeepCopy()}
+	r := &run{shift: o, spec: o.SpecInForce(), seen: seen, state: *o.Status.ShiftState.DeepCopy()}
 	for _, spec := range r.spec.Services {
 		r.shifted(spec.Name)
 	}

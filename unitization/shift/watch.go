@@ -131,6 +131,9 @@ func (w *Watch) noteResults(o *v1alpha1.TrafficShift, sample Sample) {
 		h := w.queries[key]
 		if h == nil {
 			h = &queryHistory{Result: result}
+			if o.Status.TriesQueries { // no result is older than its shift, so the approver needn't wait for a second round
+				h.arrived = o.CreationTimestamp.Time
+			}
 		}
 		h.note(o.Spec.Checks[result.Check], result, sample.Now)
 		kept[key] = h

@@ -249,6 +249,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ShiftCheck{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftCheck(ref),
 		v1alpha1.ShiftDecision{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ShiftDecision(ref),
 		v1alpha1.ShiftEvent{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftEvent(ref),
+		v1alpha1.ShiftExtension{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ShiftExtension(ref),
+		v1alpha1.ShiftProposal{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ShiftProposal(ref),
 		v1alpha1.ShiftRow{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_ShiftRow(ref),
 		v1alpha1.ShiftService{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ShiftService(ref),
 		v1alpha1.ShiftState{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_ShiftState(ref),
@@ -12220,7 +12222,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftDecision(ref common.ReferenceCal
 					},
 					"planHash": {
 						SchemaProps: spec.SchemaProps{
-							Description: "planHash is the status.planHash of the plan that the operator has seen. Only approve needs it.",
+							Description: "planHash is the status.planHash, or the status.proposal.planHash, of the plan that the operator has seen. Only approve needs it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -12283,6 +12285,115 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftEvent(ref common.ReferenceCallba
 		},
 		Dependencies: []string{
 			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftExtension(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftExtension replaces the end and some peaks of a shift's spec.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash is the hash of the plan with these values. The approval of the extension must contain it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"end": {
+						SchemaProps: spec.SchemaProps{
+							Description: "end replaces spec.end.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"peaks": {
+						SchemaProps: spec.SchemaProps{
+							Description: "peaks replaces the peaks of these services.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int64",
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"planHash", "end"},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_ShiftProposal(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ShiftProposal proposes a later end or higher peaks for an approved shift. It takes effect when its hash is approved. It replaces an earlier proposal; without end and peaks, it only withdraws that one.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"end": {
+						SchemaProps: spec.SchemaProps{
+							Description: "end is the new end with its offset, such as 2027-11-12T06:00:00+08:00.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"peaks": {
+						SchemaProps: spec.SchemaProps{
+							Description: "peaks has the new peak of some of the shift's services, in calls a second.",
+							Type:        []string{"object"},
+							AdditionalProperties: &spec.SchemaOrBool{
+								Allows: true,
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int64",
+									},
+								},
+							},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason goes into the audit trail.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
 	}
 }
 
@@ -14824,6 +14935,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"extension": {
+						SchemaProps: spec.SchemaProps{
+							Description: "extension has the end and the peaks that a later approval has put in force.",
+							Ref:         ref(v1alpha1.ShiftExtension{}.OpenAPIModelName()),
+						},
+					},
+					"proposal": {
+						SchemaProps: spec.SchemaProps{
+							Description: "proposal is an extension that waits for its approval.",
+							Ref:         ref(v1alpha1.ShiftExtension{}.OpenAPIModelName()),
+						},
+					},
+					"triesQueries": {
+						SchemaProps: spec.SchemaProps{
+							Description: "triesQueries says that agents run the queries of spec.checks although the shift hasn't begun.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"sequence": {
 						SchemaProps: spec.SchemaProps{
 							Description: "sequence counts the changes of the state.",
@@ -14949,7 +15079,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftExtension{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
 	}
 }
 

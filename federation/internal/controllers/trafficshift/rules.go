@@ -16,7 +16,7 @@ import (
 	"pentad.dev/pentad/unitization/shift"
 )
 
-// The state of a TrafficShift is its status, which only the functions in this file write.
+// The state of a TrafficShift is its status, which only the functions in rules*.go write.
 
 // maxHistory is how many changes the status of a shift keeps.
 const maxHistory = 100
@@ -32,6 +32,8 @@ func admit(v contract.View, o, old *v1alpha1.TrafficShift, at time.Time) field.E
 	}
 	plan, errs := Plan(v, o.Spec.Moves)
 	o.Status.Plan, o.Status.PlanHash = plan, shift.Hash(&o.Spec, plan)
+	o.Status.TriesQueries = v1alpha1.EstateLevel(v.Lookup()) >= contract.Level &&
+		slices.ContainsFunc(o.Spec.Checks, func(c v1alpha1.ShiftCheck) bool { return c.Query != "" })
 	return append(errs, change(o, v1alpha1.ShiftState{Phase: v1alpha1.ShiftPlanned, Message: "the plan waits for approval"}, at, true)...)
 }
 
@@ -92,6 +94,10 @@ func change(o *v1alpha1.TrafficShift, next v1alpha1.ShiftState, at time.Time, in
 	}
 	status.ShiftState = next
 	status.Sequence++
+	status.TriesQueries = status.TriesQueries && !next.Phase.Running() && !next.Phase.Ended()
+	if !next.Phase.Extendable() {
+		status.Proposal = nil
+	}
 	path := field.NewPath("status", "services")
 	for _, record := range records(o) {
 		if len(record.Value) > feed.MaxValue {
@@ -161,6 +167,9 @@ func own(_ contract.View, o *v1alpha1.TrafficShift, owned v1alpha1.Object) (stri
 
 // act carries out a decision of an operator. Repeating one changes nothing.
 func act(v contract.View, o *v1alpha1.TrafficShift, a contract.Action) field.ErrorList {
+	if p, ok := a.Body.(*v1alpha1.ShiftProposal); ok {
+		return propose(v, o, p)
+	}
 	d := a.Body.(*v1alpha1.ShiftDecision)
 	if a.Name == v1alpha1.ShiftApprove {
 		return approve(v, o, d.PlanHash, a)
@@ -183,6 +192,13 @@ func approveForOwner(v contract.View, o *v1alpha1.TrafficShift, by string, at ti
 func approve(v contract.View, o *v1alpha1.TrafficShift, hash string, a contract.Action) field.ErrorList {
 	path := field.NewPath("planHash")
 	switch phase := o.Status.Phase; {
+	case o.Status.Proposal != nil && hash == o.Status.Proposal.PlanHash:
+		return extend(v, o, a)
+	case o.Status.Extension != nil && hash == o.Status.Extension.PlanHash:
+		return nil
+	case o.Status.Proposal != nil && hash != o.Status.PlanHash:
+		return field.ErrorList{field.Invalid(path, hash,
+			fmt.Sprintf("must be %q, the hash of the proposal: `pentad shift approve %s` shows it", o.Status.Proposal.PlanHash, o.Name))}
 	case hash != o.Status.PlanHash:
 		return field.ErrorList{field.Invalid(path, hash,
 			fmt.Sprintf("must be %q, the hash of the plan: see `pentad shift explain %s`", o.Status.PlanHash, o.Name))}

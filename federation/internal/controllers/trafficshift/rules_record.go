@@ -10,9 +10,9 @@ import (
 	"pentad.dev/pentad/unitization/shift"
 )
 
-// records returns the record of a shift while it runs. A new message changes no record.
+// records returns the record of a shift while it runs. Before that, it has only the queries. A new message changes no record.
 func records(o *v1alpha1.TrafficShift) []feed.Change {
-	if !o.Status.Phase.Running() {
+	if !o.Status.Phase.Running() && !o.Status.TriesQueries {
 		return nil
 	}
 	record := &modelpb.Shift{Name: o.Name, Uid: string(o.UID), QueryIntervalMs: uint32(shift.QueryInterval(&o.Spec).Milliseconds())}

@@ -180,7 +180,7 @@ func addProblems(service *shift.Service, shiftName string, problems []survey.Pro
 
 // addReports adds what the agents report about a shift.
 func (s *sampler) addReports(sample *shift.Sample, declared v1alpha1.Lookup, o *v1alpha1.TrafficShift) {
-	if !o.Status.Phase.Running() {
+	if !o.Status.Phase.Running() && !o.Status.TriesQueries {
 		return
 	}
 	for cluster := range declared.Clusters() {

@@ -1,0 +1,35 @@
+package shift
+
+import (
+	"fmt"
+	"strings"
+
+	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
+)
+
+// DescribeProposal says what the proposal of a shift changes.
+func DescribeProposal(o *v1alpha1.TrafficShift) string {
+	var changes []string
+	now, next := o.SpecInForce(), o.AsProposed().SpecInForce()
+	if next.End != now.End {
+		changes = append(changes, fmt.Sprintf("the end moves from %s to %s", now.End, next.End))
+	}
+	for i, s := range now.Services {
+		if peak := next.Services[i].Peak; peak != s.Peak {
+			changes = append(changes, fmt.Sprintf("the peak of %s rises from %d to %d calls/s", s.Name, s.Peak, peak))
+		}
+	}
+	return strings.Join(changes, "; ")
+}
+
+// explainProposal adds the plan that an approval of the proposal would put in force.
+func explainProposal(out *answers.Shift, o *v1alpha1.TrafficShift, seen Seen) {
+	if o.Status.Proposal == nil {
+		return
+	}
+	out.Proposal = new(Explain(o.AsProposed(), seen))
+	out.Proposal.PlanHash = o.Status.Proposal.PlanHash
+	out.Warnings = append([]string{fmt.Sprintf("an extension is not in force until `pentad shift approve %s`: %s", o.Name, DescribeProposal(o))},
+		out.Warnings...)
+}
