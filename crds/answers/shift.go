@@ -40,6 +40,8 @@ type ShiftService struct {
 	Unknown string  `json:"unknown,omitempty"`
 	Demand  float64 `json:"demand"`
 	Peak    float64 `json:"peak"`
+	// Capacity says when and at which release the capacity of an instance was measured, or that it wasn't.
+	Capacity string `json:"capacity,omitempty"`
 	// Dropped describes the drops in force.
 	Dropped string        `json:"dropped,omitempty"`
 	Centers []ShiftCenter `json:"centers"`

@@ -31,7 +31,7 @@ type Object interface {
 // kinds are the descriptions of all kinds. A kind comes after the kinds that it refers to.
 var kinds = []Descriptor{
 	centerKind, clusterKind, servicePolicyKind, storeKind, unitizationKind, switchoverKind, trafficShiftKind, registryKind, estateKind,
-	applicationKind, releaseKind, removalKind, entryKind, recoveryPlanKind, recoveryKind, tenantKind, changeFreezeKind,
+	applicationKind, releaseKind, removalKind, entryKind, recoveryPlanKind, recoveryKind, tenantKind, changeFreezeKind, loadTestKind,
 }
 
 // Describe returns the description of a kind, or nil if there is no such kind.

@@ -18,6 +18,7 @@ type lateField struct {
 // new rule accepts.
 var lateFields = map[string][]lateField{
 	KindServicePolicy: {
+		{5, "spec.capacity.measured", func(o Object) bool { c := o.(*ServicePolicy).Spec.Capacity; return c != nil && c.Measured != nil }},
 		{5, "spec.routes[].timeout: 0s", func(o Object) bool { return slices.ContainsFunc(o.(*ServicePolicy).Spec.Routes, Route.unlimited) }},
 		{5, "spec.gateway.allowEscapedSlashes", func(o Object) bool { g := o.(*ServicePolicy).Spec.Gateway; return g != nil && g.AllowEscapedSlashes }},
 		{5, "spec.gateway.allowUnderscores", func(o Object) bool { g := o.(*ServicePolicy).Spec.Gateway; return g != nil && g.AllowUnderscores }},
@@ -36,11 +37,13 @@ var lateFields = map[string][]lateField{
 		{4, "spec.capacity", func(o Object) bool { return o.(*ServicePolicy).Spec.Capacity != nil }},
 	},
 	KindUnitization: {
+		{5, "spec.reservedKeys", func(o Object) bool { return o.(*Unitization).Spec.ReservedKeys != nil }},
 		{5, "spec.key.function: CRC32", hashesKeys},
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
 	},
 	KindStore: {
+		{5, "spec.shadow", func(o Object) bool { return o.(*Store).Spec.Shadow != nil }},
 		{5, "spec.maintenance", func(o Object) bool { return len(o.(*Store).Spec.Maintenance) > 0 }},
 		{4, "spec.members[]: a driver other than webhook", func(o Object) bool {
 			return slices.ContainsFunc(o.(*Store).Spec.Members, func(m StoreMember) bool { _, database := m.Driver(); return database != nil })

@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	"fmt"
+	"regexp"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +26,22 @@ type Capacity struct {
 	// warmUp is how long an instance must have been ready before a step of a TrafficShift counts on it. A duration of at most 1h. Empty: 30s.
 	// +optional
 	WarmUp *metav1.Duration `json:"warmUp,omitempty"`
+	// measured says which load test found the capacity. The test's report prints it. Without it, plans say that the capacity wasn't measured.
+	// +optional
+	Measured *CapacityMeasurement `json:"measured,omitempty"`
+}
+
+// CapacityMeasurement is the result of a load test for one service.
+type CapacityMeasurement struct {
+	// loadTest is the name of the test.
+	LoadTest string `json:"loadTest"`
+	// at is when the test ran.
+	At metav1.Time `json:"at"`
+	// callsPerInstance is what one instance carried. Plans warn if the declared capacity is higher.
+	CallsPerInstance int64 `json:"callsPerInstance"`
+	// release is the release that ran, as APPLICATION/NUMBER or your own version, in at most 300 visible ASCII characters. Empty: unknown.
+	// +optional
+	Release string `json:"release,omitempty"`
 }
 
 // WarmAfter returns the time to warm up, or its default.
@@ -42,6 +59,22 @@ func validateCapacity(path *field.Path, c *Capacity) field.ErrorList {
 	errs := validateCalls(path.Child("callsPerInstance"), c.CallsPerInstance)
 	if d := c.WarmAfter(); d < 0 || d > time.Hour {
 		errs = append(errs, field.Invalid(path.Child("warmUp"), d.String(), "must be from 0s to 1h, as in 30s"))
+	}
+	return append(errs, validateCapacityMeasurement(path.Child("measured"), c.Measured)...)
+}
+
+var measuredRelease = regexp.MustCompile(`^[!-~]{0,300}$`)
+
+func validateCapacityMeasurement(path *field.Path, m *CapacityMeasurement) field.ErrorList {
+	if m == nil {
+		return nil
+	}
+	errs := append(validateLabel(path.Child("loadTest"), m.LoadTest, "rehearsal"), validateCalls(path.Child("callsPerInstance"), m.CallsPerInstance)...)
+	if m.At.IsZero() {
+		errs = append(errs, field.Required(path.Child("at"), "must be the time of the test, as in 2037-10-20T18:00:00Z"))
+	}
+	if !measuredRelease.MatchString(m.Release) {
+		errs = append(errs, field.Invalid(path.Child("release"), m.Release, "must be at most 300 visible ASCII characters, as in shop/7"))
 	}
 	return errs
 }

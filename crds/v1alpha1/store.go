@@ -64,6 +64,9 @@ type StoreSpec struct {
 	// +listType=map
 	// +listMapKey=center
 	Maintenance []MemberMaintenance `json:"maintenance,omitempty"`
+	// shadow declares that the store's applications send the writes of load tests to another database. Without it, guards refuse such writes.
+	// +optional
+	Shadow *StoreShadow `json:"shadow,omitempty"`
 }
 
 // StoreMember is one copy of a store. It must name exactly one driver, and all members must name the same one.

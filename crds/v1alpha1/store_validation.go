@@ -34,6 +34,7 @@ func ValidateStore(store *Store) field.ErrorList {
 	errs = append(errs, bad...)
 	errs = append(errs, validateEnum(spec.Child("replication"), store.Spec.Replication,
 		ReplicationSynchronous, ReplicationAsynchronous)...)
+	errs = append(errs, validateShadow(spec.Child("shadow"), &store.Spec)...)
 	if len(errs) > 0 {
 		return errs
 	}

@@ -36,6 +36,9 @@ type UnitizationSpec struct {
 	// +listType=map
 	// +listMapKey=key
 	Overrides []KeyOverride `json:"overrides,omitempty"`
+	// reservedKeys sets keys aside for load tests. From then on, guards refuse these keys in requests without a test's mark.
+	// +optional
+	ReservedKeys *ReservedKeys `json:"reservedKeys,omitempty"`
 	// units own the shards. Each shard belongs to exactly one unit.
 	// +listType=map
 	// +listMapKey=name

@@ -40,6 +40,7 @@ func ValidateUnitization(unitization *Unitization) field.ErrorList {
 	}
 	errs = append(errs, validateKey(path, spec)...)
 	errs = append(errs, validateKeyForm(path, spec)...)
+	errs = append(errs, validateReservedKeys(path.Child("reservedKeys"), spec)...)
 	errs = append(errs, validateKeySources(path.Child("keySources"), spec)...)
 	errs = append(errs, validateOverrides(path.Child("overrides"), spec)...)
 	errs = append(errs, validateUnits(path.Child("units"), spec)...)

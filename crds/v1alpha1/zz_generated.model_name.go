@@ -71,6 +71,11 @@ func (in Capacity) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in CapacityMeasurement) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.CapacityMeasurement"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Cell) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Cell"
 }
@@ -353,6 +358,31 @@ func (in KeySource) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Limits) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Limits"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LoadTest) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LoadTest"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LoadTestDecision) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LoadTestDecision"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LoadTestList) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LoadTestList"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LoadTestSpec) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LoadTestSpec"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in LoadTestStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.LoadTestStatus"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -686,6 +716,11 @@ func (in ReplicaShare) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ReservedKeys) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.ReservedKeys"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ResourceSelector) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ResourceSelector"
 }
@@ -858,6 +893,11 @@ func (in StoreList) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in StoreMember) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.StoreMember"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in StoreShadow) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.StoreShadow"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

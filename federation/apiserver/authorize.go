@@ -112,7 +112,7 @@ func roleToWrite(kind, action string) v1alpha1.Role {
 	switch {
 	case action == v1alpha1.EstateBreakGlass:
 		return v1alpha1.RoleResponder
-	case action != "", kind == v1alpha1.KindSwitchover, kind == v1alpha1.KindTrafficShift, kind == v1alpha1.KindRecovery:
+	case action != "", kind == v1alpha1.KindSwitchover, kind == v1alpha1.KindTrafficShift, kind == v1alpha1.KindRecovery, kind == v1alpha1.KindLoadTest:
 		return v1alpha1.RoleOperator
 	case kind == v1alpha1.KindServicePolicy, kind == v1alpha1.KindApplication, kind == v1alpha1.KindUnitization:
 		return v1alpha1.RoleEditor

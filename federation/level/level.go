@@ -30,6 +30,7 @@
 //   - Kinds: Application, Release and Removal, with the records Assignment, CanaryWeights and ApplicationReport. Estate.spec: workloads.
 //   - Kinds: RecoveryPlan, Recovery and Entry. Switchover: spec.unitizations, and the span of lost writes.
 //   - Kinds: Tenant and ChangeFreeze. Estate: spec.members, spec.approvals and status.breakGlass. status.approvals. Cluster.spec: gatewayTLS.
+//   - The kind LoadTest, with the record Marking. Unitization.spec: reservedKeys. Store.spec: shadow. ServicePolicy.spec: capacity.measured.
 //   - The records HookOrder and HookReport.
 //   - Commands: UpdateStatus and Act, which serve every kind that acts. They replace StepShift and DecideShift, and SetConditions for
 //     Registries. Every command may name its actor.

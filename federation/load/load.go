@@ -135,6 +135,9 @@ type Load struct {
 	Dropped map[Drop]Dropped
 	// Tracks is like Totals, by the endpoints that got the calls. It lacks dropped calls, and those that older relays report. It may be nil.
 	Tracks map[Track]Counts
+	// MarkedRates and MarkedTotals have the calls of load tests, which all other fields leave out. They may be nil.
+	MarkedRates  map[Key]Rate
+	MarkedTotals map[Key]Counts
 }
 
 // Rate returns the sum of the rates whose keys match. If match is nil, all keys match.

@@ -36,6 +36,9 @@ func Key(all []v1alpha1.Unitization, name, key string) (explanations []route.Exp
 // explain compiles the rules and the map of a Unitization, and looks up the key.
 func explain(u *v1alpha1.Unitization, key string) (route.Explanation, error) {
 	rules := route.Rules{Unitization: u.Name, Shards: int(u.Spec.Shards), Overrides: map[string]int{}}
+	if r := u.Spec.ReservedKeys; r != nil {
+		rules.Reserved = route.Reserved{Prefix: r.Prefix, Length: int(r.Length)}
+	}
 	if k := u.Spec.Key; k != nil {
 		rules.Header, rules.Skip, rules.Form = k.Header, int(k.SkipDigits), route.Form(k.Form)
 		rules.Function = map[v1alpha1.KeyFunction]route.Function{

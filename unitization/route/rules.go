@@ -49,6 +49,8 @@ type Rules struct {
 	Services []Service
 	// Form is the spelling of the keys of CRC32.
 	Form Form
+	// Reserved describes the keys of load tests.
+	Reserved Reserved
 }
 
 // Service is a service with its methods that only read.

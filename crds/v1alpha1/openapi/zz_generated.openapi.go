@@ -112,6 +112,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.BreakGlassRequest{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_BreakGlassRequest(ref),
 		v1alpha1.BrokenGlass{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_BrokenGlass(ref),
 		v1alpha1.Capacity{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref),
+		v1alpha1.CapacityMeasurement{}.OpenAPIModelName():                schema_pentaddev_pentad_crds_v1alpha1_CapacityMeasurement(ref),
 		v1alpha1.Cell{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Cell(ref),
 		v1alpha1.Center{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Center(ref),
 		v1alpha1.CenterList{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_CenterList(ref),
@@ -166,6 +167,11 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
 		v1alpha1.KeySource{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_KeySource(ref),
 		v1alpha1.Limits{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Limits(ref),
+		v1alpha1.LoadTest{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_LoadTest(ref),
+		v1alpha1.LoadTestDecision{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_LoadTestDecision(ref),
+		v1alpha1.LoadTestList{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LoadTestList(ref),
+		v1alpha1.LoadTestSpec{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LoadTestSpec(ref),
+		v1alpha1.LoadTestStatus{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_LoadTestStatus(ref),
 		v1alpha1.LossEstimate{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_LossEstimate(ref),
 		v1alpha1.LostWrites{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_LostWrites(ref),
 		v1alpha1.MeasuredStore{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref),
@@ -228,6 +234,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.RemovalSpec{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_RemovalSpec(ref),
 		v1alpha1.RemovalStatus{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_RemovalStatus(ref),
 		v1alpha1.ReplicaShare{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ReplicaShare(ref),
+		v1alpha1.ReservedKeys{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_ReservedKeys(ref),
 		v1alpha1.ResourceSelector{}.OpenAPIModelName():                   schema_pentaddev_pentad_crds_v1alpha1_ResourceSelector(ref),
 		v1alpha1.Retries{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Retries(ref),
 		v1alpha1.Rollout{}.OpenAPIModelName():                            schema_pentaddev_pentad_crds_v1alpha1_Rollout(ref),
@@ -262,6 +269,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Store{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Store(ref),
 		v1alpha1.StoreList{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreList(ref),
 		v1alpha1.StoreMember{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref),
+		v1alpha1.StoreShadow{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreShadow(ref),
 		v1alpha1.StoreSpec{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref),
 		v1alpha1.StoreStatus{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref),
 		v1alpha1.StoreTarget{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreTarget(ref),
@@ -5010,12 +5018,63 @@ func schema_pentaddev_pentad_crds_v1alpha1_Capacity(ref common.ReferenceCallback
 							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
 						},
 					},
+					"measured": {
+						SchemaProps: spec.SchemaProps{
+							Description: "measured says which load test found the capacity. The test's report prints it. Without it, plans say that the capacity wasn't measured.",
+							Ref:         ref(v1alpha1.CapacityMeasurement{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"callsPerInstance"},
 			},
 		},
 		Dependencies: []string{
-			metav1.Duration{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.CapacityMeasurement{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_CapacityMeasurement(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "CapacityMeasurement is the result of a load test for one service.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"loadTest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "loadTest is the name of the test.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"at": {
+						SchemaProps: spec.SchemaProps{
+							Description: "at is when the test ran.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"callsPerInstance": {
+						SchemaProps: spec.SchemaProps{
+							Description: "callsPerInstance is what one instance carried. Plans warn if the declared capacity is higher.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"release": {
+						SchemaProps: spec.SchemaProps{
+							Description: "release is the release that ran, as APPLICATION/NUMBER or your own version, in at most 300 visible ASCII characters. Empty: unknown.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"loadTest", "at", "callsPerInstance"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7591,6 +7650,368 @@ func schema_pentaddev_pentad_crds_v1alpha1_Limits(ref common.ReferenceCallback) 
 				},
 			},
 		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LoadTest(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LoadTest lets the holder of a credential send marked requests through the estate. \"pentad load-test run\" creates it, and keeps it alive with heartbeats. Each test runs once, and an estate runs one at a time.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec can't be changed.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.LoadTestSpec{}.OpenAPIModelName()),
+						},
+					},
+					"status": {
+						SchemaProps: spec.SchemaProps{
+							Description: "status is written only by Pentad.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.LoadTestStatus{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName(), v1alpha1.LoadTestSpec{}.OpenAPIModelName(), v1alpha1.LoadTestStatus{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LoadTestDecision(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LoadTestDecision is the body of a POST to the subresources approve and stop of a LoadTest.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash must be status.planHash for approve, and empty for stop.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says why, in at most 1024 bytes.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LoadTestList(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LoadTestList is a list of LoadTests.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ListMeta{}.OpenAPIModelName()),
+						},
+					},
+					"items": {
+						SchemaProps: spec.SchemaProps{
+							Type: []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.LoadTest{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"items"},
+			},
+		},
+		Dependencies: []string{
+			metav1.ListMeta{}.OpenAPIModelName(), v1alpha1.LoadTest{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LoadTestSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LoadTestSpec is the declared part of a LoadTest.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"services": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "services get the marked requests. The test's chain also has the services that the calls of their policies reach, at most 100 in all.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"unguarded": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "unguarded must list each service of the chain that has no guards or no sharding key. Pentad can't keep test data out of the stores of such a service. By listing it, you state that it writes nothing, or keeps test data apart by itself.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"checks": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "checks judge the real traffic of the chain, 1 to 16. The test stops when one is bad, or stays unknown.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.ShiftCheck{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"maxDuration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxDuration is the longest time in the phase Running, from 1s to 6h.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"credentialSHA256": {
+						SchemaProps: spec.SchemaProps{
+							Description: "credentialSHA256 is the SHA-256 of the credential, as 64 hexadecimal digits in lower case.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"services", "checks", "maxDuration", "credentialSHA256"},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.ShiftCheck{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_LoadTestStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "LoadTestStatus is the state of a LoadTest.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that this status describes.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"phase": {
+						SchemaProps: spec.SchemaProps{
+							Description: "phase is the progress of the test.\n\nPossible enum values:\n - `\"Planned\"` waits for the approval of status.planHash.\n - `\"Preparing\"` waits for relays, guards and checks.\n - `\"Running\"` lets marked requests through gateways.\n - `\"Stopped\"` has no effect any more.\n - `\"Stopping\"` refuses marked requests. For a few seconds, data planes still count the last ones apart.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"Planned", "Preparing", "Running", "Stopped", "Stopping"},
+						},
+					},
+					"reason": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reason says why the test has stopped.\n\nPossible enum values:\n - `\"CheckBad\"` means that a check of real traffic turned bad.\n - `\"CheckUnknown\"` means that a check of real traffic stayed unknown.\n - `\"LeaderChanged\"` means that the servers elected a leader.\n - `\"NoHeartbeat\"` means that the command died, or lost the leader.\n - `\"Requested\"` means that the command or an operator posted the action stop.\n - `\"Switchover\"` means that a switchover began.\n - `\"TimeUp\"` means that spec.maxDuration has passed.\n - `\"Unsafe\"` means that a condition for the start doesn't hold, such as the guards' ability.",
+							Type:        []string{"string"},
+							Format:      "",
+							Enum:        []interface{}{"CheckBad", "CheckUnknown", "LeaderChanged", "NoHeartbeat", "Requested", "Switchover", "TimeUp", "Unsafe"},
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message describes the last change of the phase.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"chain": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "chain has spec.services, and then the services that they call.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash covers the spec, the chain, its reserved keys and its shadows.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"approvedBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approvedBy names who approved the test.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"startedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "startedAt is when the phase Running began.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"stoppedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "stoppedAt is when the test stopped.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals has the approvals so far, where the Estate asks for two.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"conditions": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"type",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "conditions has Ready, which is true in the phase Running.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.Condition{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName()},
 	}
 }
 
@@ -11070,6 +11491,36 @@ func schema_pentaddev_pentad_crds_v1alpha1_ReplicaShare(ref common.ReferenceCall
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_ReservedKeys(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ReservedKeys are the keys with a certain beginning and length. Leading zeros of a decimal key don't count.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"prefix": {
+						SchemaProps: spec.SchemaProps{
+							Description: "prefix begins each reserved key, such as \"99\". No real key of this length may ever begin with it. For the forms UUID and Hex, whose keys are often random, it has at least 16 characters.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"length": {
+						SchemaProps: spec.SchemaProps{
+							Description: "length is the number of characters of a reserved key, at most 256. For the form UUID it is 36.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"prefix", "length"},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_ResourceSelector(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -13356,6 +13807,33 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref common.ReferenceCallb
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_StoreShadow(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "StoreShadow is the database for the writes of load tests. You create it. At least one field must be set.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"database": {
+						SchemaProps: spec.SchemaProps{
+							Description: "database is the name of the shadow database, such as orders_shadow.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"address": {
+						SchemaProps: spec.SchemaProps{
+							Description: "address is host:port of the shadow's own server. Empty: the shadow is at the store's primary, so a test also measures that server.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -13442,12 +13920,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallbac
 							},
 						},
 					},
+					"shadow": {
+						SchemaProps: spec.SchemaProps{
+							Description: "shadow declares that the store's applications send the writes of load tests to another database. Without it, guards refuse such writes.",
+							Ref:         ref(v1alpha1.StoreShadow{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"members", "primary"},
 			},
 		},
 		Dependencies: []string{
-			metav1.Duration{}.OpenAPIModelName(), v1alpha1.MemberMaintenance{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.MemberMaintenance{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName(), v1alpha1.StoreShadow{}.OpenAPIModelName()},
 	}
 }
 
@@ -15372,6 +15856,12 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 							},
 						},
 					},
+					"reservedKeys": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reservedKeys sets keys aside for load tests. From then on, guards refuse these keys in requests without a test's mark.",
+							Ref:         ref(v1alpha1.ReservedKeys{}.OpenAPIModelName()),
+						},
+					},
 					"units": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -15442,7 +15932,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.KeySource{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
+			v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.KeySource{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ReservedKeys{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
 	}
 }
 

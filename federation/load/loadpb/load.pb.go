@@ -190,8 +190,10 @@ type Row struct {
 	// rate is missing if there were no recent calls.
 	Rate *Rate `protobuf:"bytes,6,opt,name=rate,proto3" json:"rate,omitempty"`
 	// cluster is the cluster of the endpoints, and canary says that they are the pods of a canary. Level 5.
-	Cluster       string `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Canary        bool   `protobuf:"varint,8,opt,name=canary,proto3" json:"canary,omitempty"`
+	Cluster string `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Canary  bool   `protobuf:"varint,8,opt,name=canary,proto3" json:"canary,omitempty"`
+	// marked says that these are the calls of a load test. Level 5.
+	Marked        bool `protobuf:"varint,9,opt,name=marked,proto3" json:"marked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -278,6 +280,13 @@ func (x *Row) GetCluster() string {
 func (x *Row) GetCanary() bool {
 	if x != nil {
 		return x.Canary
+	}
+	return false
+}
+
+func (x *Row) GetMarked() bool {
+	if x != nil {
+		return x.Marked
 	}
 	return false
 }
@@ -538,7 +547,7 @@ const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"\x0eonly_reporting\x18\a \x03(\tR\ronlyReporting\"M\n" +
 	"\aService\x12'\n" +
 	"\x04rows\x18\x01 \x03(\v2\x13.pentad.load.v1.RowR\x04rows\x12\x19\n" +
-	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\xf8\x01\n" +
+	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\x90\x02\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06center\x18\x01 \x01(\tR\x06center\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x1e\n" +
@@ -549,7 +558,8 @@ const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"\x06totals\x18\x05 \x01(\v2\x16.pentad.load.v1.CountsR\x06totals\x12(\n" +
 	"\x04rate\x18\x06 \x01(\v2\x14.pentad.load.v1.RateR\x04rate\x12\x18\n" +
 	"\acluster\x18\a \x01(\tR\acluster\x12\x16\n" +
-	"\x06canary\x18\b \x01(\bR\x06canary\"\xec\x01\n" +
+	"\x06canary\x18\b \x01(\bR\x06canary\x12\x16\n" +
+	"\x06marked\x18\t \x01(\bR\x06marked\"\xec\x01\n" +
 	"\x06Counts\x12\x16\n" +
 	"\x06issued\x18\x01 \x01(\x04R\x06issued\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x04R\tsucceeded\x12\x16\n" +

@@ -227,7 +227,9 @@ type Open struct {
 	// center.
 	Cells []string `protobuf:"bytes,6,rep,name=cells,proto3" json:"cells,omitempty"`
 	// stores names the stores of which the holder is a member. Only stores set it.
-	Stores        []string `protobuf:"bytes,7,rep,name=stores,proto3" json:"stores,omitempty"`
+	Stores []string `protobuf:"bytes,7,rep,name=stores,proto3" json:"stores,omitempty"`
+	// marks_for names the service of a guard that checks marks and reserved keys. Other guards leave it empty.
+	MarksFor      string `protobuf:"bytes,8,opt,name=marks_for,json=marksFor,proto3" json:"marks_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -311,6 +313,13 @@ func (x *Open) GetStores() []string {
 	return nil
 }
 
+func (x *Open) GetMarksFor() string {
+	if x != nil {
+		return x.MarksFor
+	}
+	return ""
+}
+
 // Ask is a request for permits.
 type Ask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -321,7 +330,9 @@ type Ask struct {
 	// rendered is the intent revision that the holder's data planes are configured from. Only relays set it. It is telemetry.
 	Rendered uint64 `protobuf:"varint,3,opt,name=rendered,proto3" json:"rendered,omitempty"`
 	// released says that the holder has given up all its rights and is about to stop.
-	Released      bool `protobuf:"varint,4,opt,name=released,proto3" json:"released,omitempty"`
+	Released bool `protobuf:"varint,4,opt,name=released,proto3" json:"released,omitempty"`
+	// load_test is the uid of the load test in the rules that a guard applies now.
+	LoadTest      string `protobuf:"bytes,5,opt,name=load_test,json=loadTest,proto3" json:"load_test,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -382,6 +393,13 @@ func (x *Ask) GetReleased() bool {
 		return x.Released
 	}
 	return false
+}
+
+func (x *Ask) GetLoadTest() string {
+	if x != nil {
+		return x.LoadTest
+	}
+	return ""
 }
 
 type HoldResponse struct {
@@ -867,8 +885,10 @@ func (x *RulesRequest) GetKeyForms() []string {
 
 // RulesResponse contains all routing rules.
 type RulesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rules         []*Rules               `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Rules []*Rules               `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	// load_test is the test whose mark guards accept. Without it, they refuse every marked request.
+	LoadTest      *LoadTest `protobuf:"bytes,2,opt,name=load_test,json=loadTest,proto3" json:"load_test,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -910,6 +930,76 @@ func (x *RulesResponse) GetRules() []*Rules {
 	return nil
 }
 
+func (x *RulesResponse) GetLoadTest() *LoadTest {
+	if x != nil {
+		return x.LoadTest
+	}
+	return nil
+}
+
+// LoadTest is a load test that prepares or runs.
+type LoadTest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Uid   string                 `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	// credential_sha256 has 64 hexadecimal digits in lower case.
+	CredentialSha256 string `protobuf:"bytes,2,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"`
+	// services is the chain, sorted.
+	Services      []string `protobuf:"bytes,3,rep,name=services,proto3" json:"services,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadTest) Reset() {
+	*x = LoadTest{}
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadTest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadTest) ProtoMessage() {}
+
+func (x *LoadTest) ProtoReflect() protoreflect.Message {
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadTest.ProtoReflect.Descriptor instead.
+func (*LoadTest) Descriptor() ([]byte, []int) {
+	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *LoadTest) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *LoadTest) GetCredentialSha256() string {
+	if x != nil {
+		return x.CredentialSha256
+	}
+	return ""
+}
+
+func (x *LoadTest) GetServices() []string {
+	if x != nil {
+		return x.Services
+	}
+	return nil
+}
+
 // Rules contains the routing rules of one Unitization.
 type Rules struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -922,14 +1012,19 @@ type Rules struct {
 	Overrides  map[string]uint32 `protobuf:"bytes,6,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Services   []*Service        `protobuf:"bytes,7,rep,name=services,proto3" json:"services,omitempty"`
 	// key_form is the canonical spelling of the keys of KEY_FUNCTION_CRC32, as in UUID.
-	KeyForm       string `protobuf:"bytes,8,opt,name=key_form,json=keyForm,proto3" json:"key_form,omitempty"`
+	KeyForm string `protobuf:"bytes,8,opt,name=key_form,json=keyForm,proto3" json:"key_form,omitempty"`
+	// reserved_prefix and reserved_length describe the keys of load tests. An empty prefix reserves none.
+	ReservedPrefix string `protobuf:"bytes,9,opt,name=reserved_prefix,json=reservedPrefix,proto3" json:"reserved_prefix,omitempty"`
+	ReservedLength uint32 `protobuf:"varint,10,opt,name=reserved_length,json=reservedLength,proto3" json:"reserved_length,omitempty"`
+	// shadowed_units are the units whose Store declares a shadow, sorted.
+	ShadowedUnits []string `protobuf:"bytes,11,rep,name=shadowed_units,json=shadowedUnits,proto3" json:"shadowed_units,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[11]
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1036,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[11]
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1049,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{11}
+	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Rules) GetUnitization() string {
@@ -1013,6 +1108,27 @@ func (x *Rules) GetKeyForm() string {
 	return ""
 }
 
+func (x *Rules) GetReservedPrefix() string {
+	if x != nil {
+		return x.ReservedPrefix
+	}
+	return ""
+}
+
+func (x *Rules) GetReservedLength() uint32 {
+	if x != nil {
+		return x.ReservedLength
+	}
+	return 0
+}
+
+func (x *Rules) GetShadowedUnits() []string {
+	if x != nil {
+		return x.ShadowedUnits
+	}
+	return nil
+}
+
 // Service is a service of the units.
 type Service struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1027,7 +1143,7 @@ type Service struct {
 
 func (x *Service) Reset() {
 	*x = Service{}
-	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[12]
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1155,7 @@ func (x *Service) String() string {
 func (*Service) ProtoMessage() {}
 
 func (x *Service) ProtoReflect() protoreflect.Message {
-	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[12]
+	mi := &file_unitization_permit_permitpb_permit_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1168,7 @@ func (x *Service) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Service.ProtoReflect.Descriptor instead.
 func (*Service) Descriptor() ([]byte, []int) {
-	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{12}
+	return file_unitization_permit_permitpb_permit_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Service) GetName() string {
@@ -1084,7 +1200,7 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\vHoldRequest\x12,\n" +
 	"\x04open\x18\x01 \x01(\v2\x16.pentad.permit.v1.OpenH\x00R\x04open\x12)\n" +
 	"\x03ask\x18\x02 \x01(\v2\x15.pentad.permit.v1.AskH\x00R\x03askB\t\n" +
-	"\amessage\"\xc6\x01\n" +
+	"\amessage\"\xe3\x01\n" +
 	"\x04Open\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x120\n" +
 	"\x06holder\x18\x02 \x01(\x0e2\x18.pentad.permit.v1.HolderR\x06holder\x12\x12\n" +
@@ -1092,12 +1208,14 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x16\n" +
 	"\x06center\x18\x05 \x01(\tR\x06center\x12\x14\n" +
 	"\x05cells\x18\x06 \x03(\tR\x05cells\x12\x16\n" +
-	"\x06stores\x18\a \x03(\tR\x06stores\"m\n" +
+	"\x06stores\x18\a \x03(\tR\x06stores\x12\x1b\n" +
+	"\tmarks_for\x18\b \x01(\tR\bmarksFor\"\x8a\x01\n" +
 	"\x03Ask\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x06closed\x18\x02 \x03(\x04R\x06closed\x12\x1a\n" +
 	"\brendered\x18\x03 \x01(\x04R\brendered\x12\x1a\n" +
-	"\breleased\x18\x04 \x01(\bR\breleased\"{\n" +
+	"\breleased\x18\x04 \x01(\bR\breleased\x12\x1b\n" +
+	"\tload_test\x18\x05 \x01(\tR\bloadTest\"{\n" +
 	"\fHoldResponse\x122\n" +
 	"\x06answer\x18\x01 \x01(\v2\x18.pentad.permit.v1.AnswerH\x00R\x06answer\x12,\n" +
 	"\x04hint\x18\x02 \x01(\v2\x16.pentad.permit.v1.HintH\x00R\x04hintB\t\n" +
@@ -1128,9 +1246,14 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\"+\n" +
 	"\fRulesRequest\x12\x1b\n" +
-	"\tkey_forms\x18\x01 \x03(\tR\bkeyForms\">\n" +
+	"\tkey_forms\x18\x01 \x03(\tR\bkeyForms\"w\n" +
 	"\rRulesResponse\x12-\n" +
-	"\x05rules\x18\x01 \x03(\v2\x17.pentad.permit.v1.RulesR\x05rules\"\x8b\x03\n" +
+	"\x05rules\x18\x01 \x03(\v2\x17.pentad.permit.v1.RulesR\x05rules\x127\n" +
+	"\tload_test\x18\x02 \x01(\v2\x1a.pentad.permit.v1.LoadTestR\bloadTest\"e\n" +
+	"\bLoadTest\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\tR\x03uid\x12+\n" +
+	"\x11credential_sha256\x18\x02 \x01(\tR\x10credentialSha256\x12\x1a\n" +
+	"\bservices\x18\x03 \x03(\tR\bservices\"\x84\x04\n" +
 	"\x05Rules\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x16\n" +
@@ -1140,7 +1263,11 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"skipDigits\x12D\n" +
 	"\toverrides\x18\x06 \x03(\v2&.pentad.permit.v1.Rules.OverridesEntryR\toverrides\x125\n" +
 	"\bservices\x18\a \x03(\v2\x19.pentad.permit.v1.ServiceR\bservices\x12\x19\n" +
-	"\bkey_form\x18\b \x01(\tR\akeyForm\x1a<\n" +
+	"\bkey_form\x18\b \x01(\tR\akeyForm\x12'\n" +
+	"\x0freserved_prefix\x18\t \x01(\tR\x0ereservedPrefix\x12'\n" +
+	"\x0freserved_length\x18\n" +
+	" \x01(\rR\x0ereservedLength\x12%\n" +
+	"\x0eshadowed_units\x18\v \x03(\tR\rshadowedUnits\x1a<\n" +
 	"\x0eOverridesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"R\n" +
@@ -1177,7 +1304,7 @@ func file_unitization_permit_permitpb_permit_proto_rawDescGZIP() []byte {
 }
 
 var file_unitization_permit_permitpb_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_unitization_permit_permitpb_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_unitization_permit_permitpb_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_unitization_permit_permitpb_permit_proto_goTypes = []any{
 	(Holder)(0),           // 0: pentad.permit.v1.Holder
 	(KeyFunction)(0),      // 1: pentad.permit.v1.KeyFunction
@@ -1192,9 +1319,10 @@ var file_unitization_permit_permitpb_permit_proto_goTypes = []any{
 	(*StorePermit)(nil),   // 10: pentad.permit.v1.StorePermit
 	(*RulesRequest)(nil),  // 11: pentad.permit.v1.RulesRequest
 	(*RulesResponse)(nil), // 12: pentad.permit.v1.RulesResponse
-	(*Rules)(nil),         // 13: pentad.permit.v1.Rules
-	(*Service)(nil),       // 14: pentad.permit.v1.Service
-	nil,                   // 15: pentad.permit.v1.Rules.OverridesEntry
+	(*LoadTest)(nil),      // 13: pentad.permit.v1.LoadTest
+	(*Rules)(nil),         // 14: pentad.permit.v1.Rules
+	(*Service)(nil),       // 15: pentad.permit.v1.Service
+	nil,                   // 16: pentad.permit.v1.Rules.OverridesEntry
 }
 var file_unitization_permit_permitpb_permit_proto_depIdxs = []int32{
 	3,  // 0: pentad.permit.v1.HoldRequest.open:type_name -> pentad.permit.v1.Open
@@ -1205,19 +1333,20 @@ var file_unitization_permit_permitpb_permit_proto_depIdxs = []int32{
 	8,  // 5: pentad.permit.v1.Answer.maps:type_name -> pentad.permit.v1.Map
 	10, // 6: pentad.permit.v1.Answer.stores:type_name -> pentad.permit.v1.StorePermit
 	9,  // 7: pentad.permit.v1.Map.ranges:type_name -> pentad.permit.v1.Range
-	13, // 8: pentad.permit.v1.RulesResponse.rules:type_name -> pentad.permit.v1.Rules
-	1,  // 9: pentad.permit.v1.Rules.function:type_name -> pentad.permit.v1.KeyFunction
-	15, // 10: pentad.permit.v1.Rules.overrides:type_name -> pentad.permit.v1.Rules.OverridesEntry
-	14, // 11: pentad.permit.v1.Rules.services:type_name -> pentad.permit.v1.Service
-	2,  // 12: pentad.permit.v1.Permits.Hold:input_type -> pentad.permit.v1.HoldRequest
-	11, // 13: pentad.permit.v1.Permits.Rules:input_type -> pentad.permit.v1.RulesRequest
-	5,  // 14: pentad.permit.v1.Permits.Hold:output_type -> pentad.permit.v1.HoldResponse
-	12, // 15: pentad.permit.v1.Permits.Rules:output_type -> pentad.permit.v1.RulesResponse
-	14, // [14:16] is the sub-list for method output_type
-	12, // [12:14] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	14, // 8: pentad.permit.v1.RulesResponse.rules:type_name -> pentad.permit.v1.Rules
+	13, // 9: pentad.permit.v1.RulesResponse.load_test:type_name -> pentad.permit.v1.LoadTest
+	1,  // 10: pentad.permit.v1.Rules.function:type_name -> pentad.permit.v1.KeyFunction
+	16, // 11: pentad.permit.v1.Rules.overrides:type_name -> pentad.permit.v1.Rules.OverridesEntry
+	15, // 12: pentad.permit.v1.Rules.services:type_name -> pentad.permit.v1.Service
+	2,  // 13: pentad.permit.v1.Permits.Hold:input_type -> pentad.permit.v1.HoldRequest
+	11, // 14: pentad.permit.v1.Permits.Rules:input_type -> pentad.permit.v1.RulesRequest
+	5,  // 15: pentad.permit.v1.Permits.Hold:output_type -> pentad.permit.v1.HoldResponse
+	12, // 16: pentad.permit.v1.Permits.Rules:output_type -> pentad.permit.v1.RulesResponse
+	15, // [15:17] is the sub-list for method output_type
+	13, // [13:15] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_unitization_permit_permitpb_permit_proto_init() }
@@ -1239,7 +1368,7 @@ func file_unitization_permit_permitpb_permit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_unitization_permit_permitpb_permit_proto_rawDesc), len(file_unitization_permit_permitpb_permit_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

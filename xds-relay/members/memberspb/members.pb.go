@@ -75,8 +75,10 @@ type GetResponse struct {
 	// members begins with the primary, as far as the intent shows it. Only the keepers know which member is open.
 	Members []*Member `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	// incarnation and revision are the position of the relay's intent.
-	Incarnation   uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	Incarnation uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Revision    uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// shadow is missing if the Store declares none. Level 5.
+	Shadow        *Shadow `protobuf:"bytes,5,opt,name=shadow,proto3" json:"shadow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -139,6 +141,67 @@ func (x *GetResponse) GetRevision() uint64 {
 	return 0
 }
 
+func (x *GetResponse) GetShadow() *Shadow {
+	if x != nil {
+		return x.Shadow
+	}
+	return nil
+}
+
+// Shadow is the database for the writes of load tests.
+type Shadow struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Database string                 `protobuf:"bytes,1,opt,name=database,proto3" json:"database,omitempty"`
+	// address is host:port of its own server. Empty: it is at the primary.
+	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Shadow) Reset() {
+	*x = Shadow{}
+	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Shadow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Shadow) ProtoMessage() {}
+
+func (x *Shadow) ProtoReflect() protoreflect.Message {
+	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Shadow.ProtoReflect.Descriptor instead.
+func (*Shadow) Descriptor() ([]byte, []int) {
+	return file_xds_relay_members_memberspb_members_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Shadow) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
+func (x *Shadow) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// name is the member's center.
@@ -152,7 +215,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[2]
+	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -164,7 +227,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[2]
+	mi := &file_xds_relay_members_memberspb_members_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -177,7 +240,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_xds_relay_members_memberspb_members_proto_rawDescGZIP(), []int{2}
+	return file_xds_relay_members_memberspb_members_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Member) GetName() string {
@@ -208,12 +271,16 @@ const file_xds_relay_members_memberspb_members_proto_rawDesc = "" +
 	")xds-relay/members/memberspb/members.proto\x12\x11pentad.members.v1\"\"\n" +
 	"\n" +
 	"GetRequest\x12\x14\n" +
-	"\x05store\x18\x01 \x01(\tR\x05store\"\x92\x01\n" +
+	"\x05store\x18\x01 \x01(\tR\x05store\"\xc5\x01\n" +
 	"\vGetResponse\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x123\n" +
 	"\amembers\x18\x02 \x03(\v2\x19.pentad.members.v1.MemberR\amembers\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"N\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x121\n" +
+	"\x06shadow\x18\x05 \x01(\v2\x19.pentad.members.v1.ShadowR\x06shadow\">\n" +
+	"\x06Shadow\x12\x1a\n" +
+	"\bdatabase\x18\x01 \x01(\tR\bdatabase\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\"N\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -233,21 +300,23 @@ func file_xds_relay_members_memberspb_members_proto_rawDescGZIP() []byte {
 	return file_xds_relay_members_memberspb_members_proto_rawDescData
 }
 
-var file_xds_relay_members_memberspb_members_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_xds_relay_members_memberspb_members_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_xds_relay_members_memberspb_members_proto_goTypes = []any{
 	(*GetRequest)(nil),  // 0: pentad.members.v1.GetRequest
 	(*GetResponse)(nil), // 1: pentad.members.v1.GetResponse
-	(*Member)(nil),      // 2: pentad.members.v1.Member
+	(*Shadow)(nil),      // 2: pentad.members.v1.Shadow
+	(*Member)(nil),      // 3: pentad.members.v1.Member
 }
 var file_xds_relay_members_memberspb_members_proto_depIdxs = []int32{
-	2, // 0: pentad.members.v1.GetResponse.members:type_name -> pentad.members.v1.Member
-	0, // 1: pentad.members.v1.Members.Get:input_type -> pentad.members.v1.GetRequest
-	1, // 2: pentad.members.v1.Members.Get:output_type -> pentad.members.v1.GetResponse
-	2, // [2:3] is the sub-list for method output_type
-	1, // [1:2] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 0: pentad.members.v1.GetResponse.members:type_name -> pentad.members.v1.Member
+	2, // 1: pentad.members.v1.GetResponse.shadow:type_name -> pentad.members.v1.Shadow
+	0, // 2: pentad.members.v1.Members.Get:input_type -> pentad.members.v1.GetRequest
+	1, // 3: pentad.members.v1.Members.Get:output_type -> pentad.members.v1.GetResponse
+	3, // [3:4] is the sub-list for method output_type
+	2, // [2:3] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_xds_relay_members_memberspb_members_proto_init() }
@@ -261,7 +330,7 @@ func file_xds_relay_members_memberspb_members_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_xds_relay_members_memberspb_members_proto_rawDesc), len(file_xds_relay_members_memberspb_members_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
