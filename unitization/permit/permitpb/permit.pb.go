@@ -331,7 +331,7 @@ type Ask struct {
 	Rendered uint64 `protobuf:"varint,3,opt,name=rendered,proto3" json:"rendered,omitempty"`
 	// released says that the holder has given up all its rights and is about to stop.
 	Released bool `protobuf:"varint,4,opt,name=released,proto3" json:"released,omitempty"`
-	// load_test is the uid of the load test in the rules that a guard applies now.
+	// load_test is the uid of the load test in the rules that a guard applies now. It is empty while the guard has writers that show no key.
 	LoadTest      string `protobuf:"bytes,5,opt,name=load_test,json=loadTest,proto3" json:"load_test,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -533,7 +533,9 @@ type Answer struct {
 	// maps contains the maps of all Unitizations that have one of the holder's cells.
 	Maps []*Map `protobuf:"bytes,4,rep,name=maps,proto3" json:"maps,omitempty"`
 	// stores contains the stores with a member at the holder. Only agents and stores get it.
-	Stores        []*StorePermit `protobuf:"bytes,5,rep,name=stores,proto3" json:"stores,omitempty"`
+	Stores []*StorePermit `protobuf:"bytes,5,rep,name=stores,proto3" json:"stores,omitempty"`
+	// keys_reserved says that a Unitization in maps reserves keys. A guard then admits no write before it has the rules.
+	KeysReserved  bool `protobuf:"varint,6,opt,name=keys_reserved,json=keysReserved,proto3" json:"keys_reserved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -601,6 +603,13 @@ func (x *Answer) GetStores() []*StorePermit {
 		return x.Stores
 	}
 	return nil
+}
+
+func (x *Answer) GetKeysReserved() bool {
+	if x != nil {
+		return x.KeysReserved
+	}
+	return false
 }
 
 // Map is the ownership map of a Unitization.
@@ -944,7 +953,9 @@ type LoadTest struct {
 	// credential_sha256 has 64 hexadecimal digits in lower case.
 	CredentialSha256 string `protobuf:"bytes,2,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"`
 	// services is the chain, sorted.
-	Services      []string `protobuf:"bytes,3,rep,name=services,proto3" json:"services,omitempty"`
+	Services []string `protobuf:"bytes,3,rep,name=services,proto3" json:"services,omitempty"`
+	// running is false while the test prepares.
+	Running       bool `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -998,6 +1009,13 @@ func (x *LoadTest) GetServices() []string {
 		return x.Services
 	}
 	return nil
+}
+
+func (x *LoadTest) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
 }
 
 // Rules contains the routing rules of one Unitization.
@@ -1220,13 +1238,14 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\x06answer\x18\x01 \x01(\v2\x18.pentad.permit.v1.AnswerH\x00R\x06answer\x12,\n" +
 	"\x04hint\x18\x02 \x01(\v2\x16.pentad.permit.v1.HintH\x00R\x04hintB\t\n" +
 	"\amessage\"\x06\n" +
-	"\x04Hint\"\xb9\x01\n" +
+	"\x04Hint\"\xde\x01\n" +
 	"\x06Answer\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x19\n" +
 	"\bholds_ns\x18\x03 \x01(\x03R\aholdsNs\x12)\n" +
 	"\x04maps\x18\x04 \x03(\v2\x15.pentad.permit.v1.MapR\x04maps\x125\n" +
-	"\x06stores\x18\x05 \x03(\v2\x1d.pentad.permit.v1.StorePermitR\x06stores\"\x9a\x01\n" +
+	"\x06stores\x18\x05 \x03(\v2\x1d.pentad.permit.v1.StorePermitR\x06stores\x12#\n" +
+	"\rkeys_reserved\x18\x06 \x01(\bR\fkeysReserved\"\x9a\x01\n" +
 	"\x03Map\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x14\n" +
@@ -1249,11 +1268,12 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\tkey_forms\x18\x01 \x03(\tR\bkeyForms\"w\n" +
 	"\rRulesResponse\x12-\n" +
 	"\x05rules\x18\x01 \x03(\v2\x17.pentad.permit.v1.RulesR\x05rules\x127\n" +
-	"\tload_test\x18\x02 \x01(\v2\x1a.pentad.permit.v1.LoadTestR\bloadTest\"e\n" +
+	"\tload_test\x18\x02 \x01(\v2\x1a.pentad.permit.v1.LoadTestR\bloadTest\"\x7f\n" +
 	"\bLoadTest\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12+\n" +
 	"\x11credential_sha256\x18\x02 \x01(\tR\x10credentialSha256\x12\x1a\n" +
-	"\bservices\x18\x03 \x03(\tR\bservices\"\x84\x04\n" +
+	"\bservices\x18\x03 \x03(\tR\bservices\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\bR\arunning\"\x84\x04\n" +
 	"\x05Rules\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x16\n" +
