@@ -19,23 +19,28 @@ func writeLoad(out io.Writer, s *answers.Service) error {
 		fmt.Fprintf(out, "\nThe load is unknown, and may be higher than below: %s.\n", s.Load.Why)
 	case !s.Load.Known:
 		fmt.Fprintf(out, "\nThe load is unknown: %s.\n", s.Load.Why)
-	case len(s.Load.Calls) == 0:
+	case len(s.Load.Calls)+len(s.Load.Marked) == 0:
 		fmt.Fprintln(out, "\nData planes report no recent calls.")
 	}
-	var rows, planned [][]string
-	for _, c := range s.Load.Calls {
+	var planned [][]string
+	for _, p := range s.Load.Planned {
+		planned = append(planned, []string{p.From, strconv.Itoa(p.Importance), rateText(p.Dropped)})
+	}
+	if err := cmp.Or(writeCalls(out, "LOAD ON", s.Load.Calls), writeCalls(out, "LOAD TEST ON", s.Load.Marked)); err != nil {
+		return err
+	}
+	return plain.Section(out, []string{"DROPPED AS PLANNED IN", "IMPORTANCE", "CALLS/S"}, planned)
+}
+
+func writeCalls(out io.Writer, title string, calls []answers.Calls) error {
+	var rows [][]string
+	for _, c := range calls {
 		rows = append(rows, []string{
 			cmp.Or(c.Center, "(dropped)"), c.Unit, c.From, rateText(c.Issued + c.Dropped), rateText(c.Failed), rateText(c.Shed),
 			meanText(c.LatencySeconds, 1000, "%.1f ms"), meanText(c.Utilisation, 100, "%.0f%%"),
 		})
 	}
-	for _, p := range s.Load.Planned {
-		planned = append(planned, []string{p.From, strconv.Itoa(p.Importance), rateText(p.Dropped)})
-	}
-	if err := plain.Section(out, []string{"LOAD ON", "UNIT", "FROM", "CALLS/S", "FAILED/S", "SHED/S", "LATENCY", "UTILISATION"}, rows); err != nil {
-		return err
-	}
-	return plain.Section(out, []string{"DROPPED AS PLANNED IN", "IMPORTANCE", "CALLS/S"}, planned)
+	return plain.Section(out, []string{title, "UNIT", "FROM", "CALLS/S", "FAILED/S", "SHED/S", "LATENCY", "UTILISATION"}, rows)
 }
 
 // rateText writes small rates with one decimal.

@@ -13,6 +13,8 @@ type Load struct {
 	Calls []Calls `json:"calls,omitempty"`
 	// Planned has the calls that planned shedding dropped lately. Calls includes them.
 	Planned []PlannedDrops `json:"planned,omitempty"`
+	// Marked is like Calls, for the calls of a load test. The other fields leave them out.
+	Marked []Calls `json:"marked,omitempty"`
 }
 
 // Calls are the calls from one center to the endpoints of one center and unit.

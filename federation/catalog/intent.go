@@ -27,7 +27,7 @@ const (
 func reads(kind string) bool {
 	switch kind {
 	case kindCenter, kindCluster, kindRegistry, kindServicePolicy, kindUnitization,
-		model.KindOwnership, model.KindLiveness, model.KindIdentity, model.KindShift, application.KindWeights:
+		model.KindOwnership, model.KindLiveness, model.KindIdentity, model.KindShift, model.KindMarking, application.KindWeights:
 		return true
 	}
 	return false
@@ -53,6 +53,8 @@ type intent struct {
 	// canaries holds the weights of canaries, by application.
 	canaries map[string]decoded[application.Weights]
 
+	tests loadTests
+
 	// registries holds the cutover of each Registry.
 	registries map[string]decoded[declaredCutover]
 
@@ -77,6 +79,7 @@ func newIntent() intent {
 		revoked:  map[string]decoded[*modelpb.Identity]{},
 		shifts:   map[string]decoded[steered]{},
 		canaries: map[string]decoded[application.Weights]{},
+		tests:    loadTests{records: map[string]decoded[*modelpb.Marking]{}},
 
 		registries: map[string]decoded[declaredCutover]{},
 		livenesses: map[string]decoded[*modelpb.Liveness]{},
@@ -127,6 +130,7 @@ func (in *intent) policy(service string) *v1alpha1.ServicePolicySpec {
 // applyIntent applies a batch of the intent feed.
 func (c *Catalog) applyIntent(b feed.Batch, touched changes) {
 	defer c.intent.dropUnitizations()
+	defer c.settleLoadTests(touched)
 	named := map[recordID]struct{}{}
 	for _, r := range b.Records {
 		if b.Reset && r.Value != nil {
@@ -153,6 +157,7 @@ func (c *Catalog) applyIntent(b feed.Batch, touched changes) {
 	undeclareUnnamed(c, model.KindLiveness, c.intent.livenesses, named, touched)
 	undeclareUnnamed(c, model.KindIdentity, c.intent.revoked, named, touched)
 	undeclareUnnamed(c, model.KindShift, c.intent.shifts, named, touched)
+	undeclareUnnamed(c, model.KindMarking, c.intent.tests.records, named, touched)
 	undeclareUnnamed(c, application.KindWeights, c.intent.canaries, named, touched)
 }
 
@@ -167,7 +172,7 @@ func undeclareUnnamed[M any](c *Catalog, kind string, held map[string]decoded[M]
 }
 
 // declare sets the value of an object, or removes the object if value is nil. If it returns an error, nothing has
-// changed.
+// changed, except that a load test has ended.
 func (c *Catalog) declare(kind, name string, value []byte, touched changes) error {
 	switch kind {
 	case kindCenter:
@@ -190,6 +195,8 @@ func (c *Catalog) declare(kind, name string, value []byte, touched changes) erro
 		return c.declareIdentity(name, value)
 	case model.KindShift:
 		return c.declareShift(name, value, touched)
+	case model.KindMarking:
+		return c.declareMarking(name, value)
 	case application.KindWeights:
 		return c.declareCanaries(name, value, touched)
 	default:

@@ -35,7 +35,7 @@ func (c *Catalog) merge(name string, e *entry, more bool) *Service {
 	if len(exports) == 0 {
 		return nil
 	}
-	s := &Service{Name: name}
+	s := &Service{Name: name, Marked: c.intent.tests.markedCalls(name)}
 	if old := e.merged; old != nil && !more {
 		s.Ports, s.Conflicts, s.Details, s.Policy, s.Shift = old.Ports, old.Conflicts, old.Details, old.Policy, old.Shift
 	} else {

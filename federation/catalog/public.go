@@ -15,6 +15,8 @@ type Public struct {
 	// Unitization is the name of the Unitization that binds the service, and Spec is its spec. Both are empty for a plain service.
 	Unitization string
 	Spec        *v1alpha1.UnitizationSpec
+	// CredentialSHA256 is set while a load test runs that has the service in its chain.
+	CredentialSHA256 string
 }
 
 // Public returns the services whose policies have routes for gateways, by name. It includes those that no cluster exports, because their
@@ -28,11 +30,12 @@ func (c *Catalog) Public() (all []Public) {
 		if bound := c.intent.boundBy[service]; len(bound) > 0 {
 			p.Unitization, p.Spec = bound[0].name, bound[0].spec
 		}
+		p.CredentialSHA256 = c.intent.tests.credential(service)
 		all = append(all, p)
 	}
 	slices.SortFunc(all, func(a, b Public) int { return cmp.Compare(a.Service, b.Service) })
 	return all
 }
 
-// PublicVersion returns a number that grows whenever a policy or a Unitization changes.
+// PublicVersion returns a number that grows whenever a policy, a Unitization or the load test changes.
 func (c *Catalog) PublicVersion() uint64 { return c.intent.rules + c.intent.policyChanges }

@@ -40,6 +40,8 @@ type Service struct {
 	Units *Units
 	// Routes holds the routes of the Gateway API in the holder's own cluster. It is nil if none names the service as a parent.
 	Routes *Routes
+	// Marked says what happens to the calls of load tests.
+	Marked MarkedCalls
 }
 
 // Conflict means that clusters disagree about a port, and it can't be merged (KEP-1645). They may use one name with two
@@ -150,7 +152,7 @@ func (s *Service) equal(o *Service) bool {
 	}
 	return s.Name == o.Name && s.Units.equal(o.Units) && s.Shift.Equal(o.Shift) && (s.Policy == o.Policy || reflect.DeepEqual(s.Policy, o.Policy)) &&
 		slices.EqualFunc(s.Ports, o.Ports, equalPort) && (s.Details == o.Details || proto.Equal(s.Details, o.Details)) &&
-		slices.EqualFunc(s.Conflicts, o.Conflicts, Conflict.equal) && slices.Equal(s.Cutovers, o.Cutovers) &&
+		slices.EqualFunc(s.Conflicts, o.Conflicts, Conflict.equal) && slices.Equal(s.Cutovers, o.Cutovers) && s.Marked == o.Marked &&
 		slices.EqualFunc(s.Clusters, o.Clusters, func(a, b ClusterEndpoints) bool { return a.equal(&b) })
 }
 

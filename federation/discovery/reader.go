@@ -21,6 +21,8 @@ const (
 	DefaultSilentAfter = 5 * time.Second
 	// checkInterval is how often a Reader checks which clusters are silent, and whether the feeds are ready.
 	checkInterval = 250 * time.Millisecond
+	// cutOffAfter is the silence of the servers after which a load test counts as stopped. They send a heartbeat each second.
+	cutOffAfter = 3 * time.Second
 )
 
 // ErrNotReady means that a catalog can't be used yet, because existing services would be missing in it.
@@ -99,7 +101,7 @@ func New(cfg Config) *Reader {
 }
 
 // Run follows the feeds until ctx is done. Once they are ready, it calls update after each step that changed a service
-// or read a revision of the intent. The other methods of the Reader wait during this call, so update must not call
+// or the load test, or read a revision of the intent. The other methods of the Reader wait during this call, so update must not call
 // them. If update returns an error, Run ends and returns it.
 func (r *Reader) Run(ctx context.Context, update func(Update) error) error {
 	r.mu.Lock()
@@ -203,6 +205,7 @@ func (r *Reader) step(feeds []feed.ID, update func(Update) error) error {
 	} else {
 		u.Changed = r.updateSilent()
 	}
+	intent = r.catalog.SetCutOff(r.cutOff()) || intent
 	if u.First {
 		if r.cfg.Feeds.Ready() != nil {
 			return nil // the next step checks again
@@ -220,6 +223,16 @@ func (r *Reader) step(feeds []feed.ID, update func(Update) error) error {
 	}
 	r.ready.Store(true)
 	return nil
+}
+
+// cutOff reports whether the intent may be outdated, as is a copy from the disk.
+func (r *Reader) cutOff() bool {
+	log, ok := r.log(feed.IntentID)
+	if !ok {
+		return true
+	}
+	age, heard := log.Age()
+	return !heard || age > cutOffAfter
 }
 
 // read applies the new batches of feeds to the catalog. It returns the services that changed, possibly more than once,

@@ -32,7 +32,7 @@ func (s *sums) centers(why string, silence func(feed.ID) time.Duration) Centers 
 		all.Reporting[relay.status.Center] = true
 		for name := range relay.services {
 			for to, row := range s.services[name].latest[relay].rows {
-				if key := (Key{From: relay.status.Center, Center: to.Center}); row.rate != (Rate{}) {
+				if key := (Key{From: relay.status.Center, Center: to.Center}); row.rate != (Rate{}) && !to.Marked {
 					all.Rates[key] = all.Rates[key].Add(row.rate)
 				}
 			}

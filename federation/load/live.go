@@ -63,8 +63,8 @@ func (s *serviceSums) noteRecent(r *relaySums, added map[Target]Counts, now call
 		s.recent[r] = added
 		return
 	}
-	for _, row := range now.rows {
-		if row.rate != (Rate{}) {
+	for to, row := range now.rows {
+		if row.rate != (Rate{}) && !to.Marked {
 			return
 		}
 	}

@@ -3,6 +3,7 @@ package load
 import (
 	"errors"
 	"maps"
+	"reflect"
 	"testing"
 	"time"
 
@@ -49,5 +50,27 @@ func TestCentersLeavesOutTheLastRatesOfASilentRelay(t *testing.T) {
 	got := s.centers("", func(id feed.ID) time.Duration { return map[feed.ID]time.Duration{dead: staleAfter + 1}[id] })
 	if want := (map[Key]Rate{{From: "a", Center: "a"}: {Issued: 10, Failed: 2}}); !maps.Equal(got.Rates, want) || got.Reporting["b"] {
 		t.Errorf("got %+v, want %+v and no report from b", got, want)
+	}
+}
+
+func TestMarkedCallsChangeNoOtherFigure(t *testing.T) {
+	read := func(marked ...Target) (Load, map[Key]Counts, Centers) {
+		r := NewReader(must(feed.OpenSet("", feed.Options{})))
+		for n := range uint64(2) {
+			rows := map[Target]row{{Center: "a", Track: Track{Cluster: "vm"}}: {totals: Counts{Succeeded: n}, rate: Rate{Issued: 1}}}
+			for _, to := range marked {
+				rows[to] = row{totals: Counts{Failed: 7 * n, Dropped: 9 * n}, rate: Rate{Issued: 7, Dropped: 9}}
+			}
+			r.sums.apply(FeedID("vm/one", 1), batchOf(Status{Center: "a"}, map[string]calls{"orders": {rows: rows}}, true))
+		}
+		return r.Service("orders"), r.Live().Troubled, r.Centers()
+	}
+	want, _, wantCenters := read()
+	got, troubled, centers := read(Target{Center: "a", Track: Track{Cluster: "vm"}, Marked: true}, Target{Importance: 4, Marked: true})
+	if key := (Key{Service: "orders", From: "a", Center: "a"}); got.MarkedTotals[key].Failed != 7 || got.MarkedRates[key].Issued != 7 {
+		t.Errorf("got the marked totals %v and rates %v, want 7 calls", got.MarkedTotals, got.MarkedRates)
+	}
+	if got.MarkedTotals, got.MarkedRates = nil, nil; !reflect.DeepEqual(got, want) || len(troubled) > 0 || !reflect.DeepEqual(centers, wantCenters) {
+		t.Errorf("got %+v, %v and %+v, want %+v, no trouble and %+v", got, troubled, centers, want, wantCenters)
 	}
 }

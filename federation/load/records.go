@@ -74,6 +74,8 @@ type Target struct {
 	Importance int
 	// Track is empty for dropped calls, and if the relay doesn't know the cluster.
 	Track Track
+	// Marked says that the calls belong to a load test.
+	Marked bool
 }
 
 // row has the calls to one target.
@@ -120,7 +122,7 @@ func encodeCalls(c calls) ([]byte, error) {
 		t := r.totals
 		out := &loadpb.Row{
 			Center: to.Center, Unit: to.Unit, Importance: uint32(to.Importance), SinceMs: uint64(r.since.Milliseconds()),
-			Cluster: to.Track.Cluster, Canary: to.Track.Canary,
+			Cluster: to.Track.Cluster, Canary: to.Track.Canary, Marked: to.Marked,
 			Totals: &loadpb.Counts{
 				Issued: t.Issued, Succeeded: t.Succeeded, Failed: t.Failed, Shed: t.Shed, Dropped: t.Dropped,
 				Latency: encodeMean(t.Latency), Utilisation: encodeMean(t.Utilisation),
@@ -160,7 +162,7 @@ func decodeCalls(service string, value []byte) (calls, error) {
 	c := calls{until: time.Duration(m.GetUntilMs()) * time.Millisecond, rows: make(map[Target]row, len(m.GetRows()))}
 	for i, in := range m.GetRows() {
 		t, now := in.GetTotals(), in.GetRate()
-		to := Target{in.GetCenter(), in.GetUnit(), int(in.GetImportance()), Track{in.GetCluster(), in.GetCanary()}}
+		to := Target{in.GetCenter(), in.GetUnit(), int(in.GetImportance()), Track{in.GetCluster(), in.GetCanary()}, in.GetMarked()}
 		r := row{
 			since: time.Duration(in.GetSinceMs()) * time.Millisecond,
 			totals: Counts{

@@ -43,7 +43,7 @@ type relaySums struct {
 
 type serviceSums struct {
 	latest map[*relaySums]calls
-	// recent has the calls that the latest records have added.
+	// recent has the real calls that the latest records have added.
 	recent map[*relaySums]map[Target]Counts
 	totals map[totalKey]Counts
 	tracks map[Track]Counts
@@ -145,8 +145,10 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 			row.totals = row.totals.Sub(was.totals)
 		}
 		if add && row.totals != (Counts{}) {
-			total, added[to] = total.Add(row.totals), row.totals
-			s.countTrack(service, to.Track, row.totals)
+			if total = total.Add(row.totals); !to.Marked {
+				added[to] = row.totals
+				s.countTrack(service, to.Track, row.totals)
+			}
 		}
 		service.totals[key] = total
 	}
@@ -219,18 +221,34 @@ func (s *sums) load(name, why string) Load {
 	}
 	for at, total := range service.totals {
 		key := Key{name, at.from, at.Center, at.Unit}
+		if at.Marked {
+			addTo(&l.MarkedTotals, key, total)
+			continue
+		}
 		l.Totals[key] = l.Totals[key].Add(total)
 		drop(at.from, at.Target, 0, total.Dropped)
 	}
 	for r, latest := range service.latest {
 		for to, row := range latest.rows {
-			if key := (Key{name, r.status.Center, to.Center, to.Unit}); row.rate != (Rate{}) {
+			switch key := (Key{name, r.status.Center, to.Center, to.Unit}); {
+			case row.rate == Rate{}:
+			case to.Marked:
+				addTo(&l.MarkedRates, key, row.rate)
+			default:
 				l.Rates[key] = l.Rates[key].Add(row.rate)
 				drop(key.From, to, row.rate.Dropped, 0)
 			}
 		}
 	}
 	return l
+}
+
+// addTo adds a figure to a map, which it creates if necessary.
+func addTo[T interface{ Add(T) T }](figures *map[Key]T, key Key, more T) {
+	if *figures == nil {
+		*figures = map[Key]T{}
+	}
+	(*figures)[key] = (*figures)[key].Add(more)
 }
 
 // longestSilence returns the longest silence of the relays that report a service. It leaves out stale relays: either they make the load
