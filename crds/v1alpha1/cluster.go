@@ -214,8 +214,8 @@ func validateClusterDelete(cluster *Cluster, lookup Lookup) field.ErrorList {
 	var errs field.ErrorList
 	for store := range lookup.Stores() {
 		if i := memberIn(store, cluster.Name); i >= 0 {
-			errs = append(errs, inUse(cluster, "store %q has spec.members[%d] in this cluster: change the store first",
-				store.Name, i)...)
+			errs = append(errs, inUse(cluster, "store %q has %s in this cluster: change the store first",
+				store.Name, store.Spec.memberPath(i))...)
 			break
 		}
 	}
@@ -229,7 +229,7 @@ func validateClusterDelete(cluster *Cluster, lookup Lookup) field.ErrorList {
 }
 
 func memberIn(store *Store, cluster string) int {
-	for i, member := range store.Spec.Members {
+	for i, member := range store.Spec.AllMembers() {
 		if member.Cluster == cluster {
 			return i
 		}

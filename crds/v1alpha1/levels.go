@@ -45,6 +45,7 @@ var lateFields = map[string][]lateField{
 	KindStore: {
 		{5, "spec.shadow", func(o Object) bool { return o.(*Store).Spec.Shadow != nil }},
 		{5, "spec.maintenance", func(o Object) bool { return len(o.(*Store).Spec.Maintenance) > 0 }},
+		{5, "spec.elasticMember", func(o Object) bool { return o.(*Store).Spec.ElasticMember != nil }},
 		{4, "spec.members[]: a driver other than webhook", func(o Object) bool {
 			return slices.ContainsFunc(o.(*Store).Spec.Members, func(m StoreMember) bool { _, database := m.Driver(); return database != nil })
 		}},
@@ -63,6 +64,9 @@ var lateFields = map[string][]lateField{
 		{5, "spec.redis.sentinelPrimary", func(o Object) bool { r := o.(*Registry).Spec.Redis; return r != nil && r.SentinelPrimary != "" }},
 	},
 	KindTrafficShift: {
+		{5, "spec.moves[].toPrimary", func(o Object) bool {
+			return slices.ContainsFunc(o.(*TrafficShift).Spec.Moves, func(m Move) bool { return m.ToPrimary != "" })
+		}},
 		{5, "spec.checks[].maxMeanLatency", func(o Object) bool {
 			return slices.ContainsFunc(o.(*TrafficShift).Spec.Checks, func(c ShiftCheck) bool { return c.MaxMeanLatency != nil })
 		}},

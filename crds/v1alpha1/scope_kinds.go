@@ -22,7 +22,7 @@ func (s *Scope) addShared(what string) { s.Shared, s.environments = what, []stri
 
 func (s *Scope) addStore(store *Store, _ Lookup) {
 	s.add(KeyStore, store.Name)
-	for _, member := range store.Spec.Members {
+	for _, member := range store.Spec.AllMembers() {
 		s.add(KeyCluster, member.Cluster)
 	}
 }

@@ -37,6 +37,10 @@ type StoreSpec struct {
 	// +listType=map
 	// +listMapKey=center
 	Members []StoreMember `json:"members"`
+	// elasticMember is a further copy, to which a TrafficShift may move the primary. It copies and follows the primary while its keeper runs.
+	// It counts for commits and fences only while status.elasticJoined is set. It needs the driver postgres.
+	// +optional
+	ElasticMember *StoreMember `json:"elasticMember,omitempty"`
 	// primary is the center of the first primary, to which a return to the baseline also moves the store. The current primary is in
 	// status.primary; switchovers change it.
 	Primary string `json:"primary"`
@@ -158,6 +162,9 @@ type StoreStatus struct {
 	// withoutStandby says that the primary of a degraded store waits for no standby.
 	// +optional
 	WithoutStandby bool `json:"withoutStandby,omitempty"`
+	// elasticJoined says that a TrafficShift has made spec.elasticMember a full member.
+	// +optional
+	ElasticJoined bool `json:"elasticJoined,omitempty"`
 	// conditions has Ready and Writable. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
 	// the members have keepers, and KeepersInCharge after the first maintenance.
 	// +optional

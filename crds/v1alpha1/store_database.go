@@ -39,7 +39,7 @@ func withoutUser(address string) string {
 
 // validateGuarantees checks that the driver can keep what the spec promises. Each member must be valid by itself.
 func validateGuarantees(path *field.Path, spec *StoreSpec) field.ErrorList {
-	errs := validateMembersTogether(path.Child("members"), spec)
+	errs := validateMembersTogether(spec)
 	driver, synchronous := spec.Driver(), spec.Replication == ReplicationSynchronous
 	replication := func(why string) {
 		errs = append(errs, field.Invalid(path.Child("replication"), spec.Replication, why))
@@ -82,12 +82,11 @@ func validateAcknowledgements(path *field.Path, spec *StoreSpec) field.ErrorList
 }
 
 // validateMembersTogether checks that all members name the same driver, and that no two have the same server or keeper.
-func validateMembersTogether(path *field.Path, spec *StoreSpec) (errs field.ErrorList) {
+func validateMembersTogether(spec *StoreSpec) (errs field.ErrorList) {
 	users := map[string]string{}
-	for i := range spec.Members {
-		member := &spec.Members[i]
+	for i, member := range spec.AllMembers() {
 		name, database := member.Driver()
-		at := path.Index(i).Child(name)
+		at := spec.memberPath(i).Child(name)
 		if name != spec.Driver() {
 			errs = append(errs, field.Forbidden(at, "the first member names the driver "+spec.Driver()+": all members must name the same one"))
 			continue

@@ -126,7 +126,7 @@ func validateStoreDelete(store *Store, lookup Lookup) field.ErrorList {
 // members returns the centers of a store's members, the declared primary first.
 func members(store *Store) string {
 	centers := []string{store.Spec.Primary}
-	for _, member := range store.Spec.Members {
+	for _, member := range store.InForce().Spec.Members {
 		if member.Center != store.Spec.Primary {
 			centers = append(centers, member.Center)
 		}

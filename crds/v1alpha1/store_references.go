@@ -11,13 +11,12 @@ import (
 
 func validateStoreReferences(store, _ *Store, lookup Lookup) field.ErrorList {
 	var errs field.ErrorList
-	members := field.NewPath("spec", "members")
 	clusters := map[string]*Cluster{}
 	for cluster := range lookup.Clusters() {
 		clusters[cluster.Name] = cluster
 	}
-	for i, member := range store.Spec.Members {
-		path := members.Index(i)
+	for i, member := range store.Spec.AllMembers() {
+		path := store.Spec.memberPath(i)
 		errs = append(errs, validateFullCenter(path.Child("center"), member.Center, "a member of a store", lookup)...)
 		cluster, ok := clusters[member.Cluster]
 		switch {

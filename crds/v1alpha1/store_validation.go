@@ -32,6 +32,7 @@ func ValidateStore(store *Store) field.ErrorList {
 			"must be the center of one of spec.members"))
 	}
 	errs = append(errs, bad...)
+	errs = append(errs, validateElasticMember(spec.Child("elasticMember"), store)...)
 	errs = append(errs, validateEnum(spec.Child("replication"), store.Spec.Replication,
 		ReplicationSynchronous, ReplicationAsynchronous)...)
 	errs = append(errs, validateShadow(spec.Child("shadow"), &store.Spec)...)
@@ -100,7 +101,10 @@ func validateURL(path *field.Path, value string) field.ErrorList {
 // ValidateStoreUpdate checks that the current primary stays, and everything on which a running switchover depends.
 func ValidateStoreUpdate(store, old *Store) field.ErrorList {
 	spec := field.NewPath("spec")
-	var errs field.ErrorList
+	errs := elasticMemberKept(spec.Child("elasticMember"), store, old)
+	if old.Status.ElasticJoined {
+		store, old = store.Joined(), old.Joined()
+	}
 	if now := old.Status.Primary; now != "" && hasMember(old, now) && !hasMember(store, now) {
 		errs = append(errs, field.Invalid(spec.Child("members"), centers(store), fmt.Sprintf(
 			"must keep %q: it is the primary now (status.primary); move the primary by a Switchover first", now)))

@@ -25,6 +25,10 @@ func storeWarnings(store, old *Store) (all []string) {
 		}
 		all = append(all, fmt.Sprintf("spec.replication: each commit needs all %d members, so writes stop when any one fails: %s", len(spec.Members), remedy))
 	}
+	if spec.ElasticMember != nil && spec.Replication == ReplicationSynchronous && (old == nil || old.Status.Token == "") {
+		all = append(all, "spec.elasticMember: until the first switchover, the primary keeps your synchronous_standby_names: "+
+			"make sure that it has no *, or the elastic member acknowledges commits that a Disaster loses")
+	}
 	if old != nil && spec.CanRunWithoutStandby() && (old.Spec.Replication != spec.Replication || !slices.Equal(centers(old), centers(store))) {
 		all = append(all, "spec: a Disaster may lose acknowledged writes until the standbys have caught up: see `pentad store show "+store.Name+"`")
 	}

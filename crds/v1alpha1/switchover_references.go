@@ -106,7 +106,7 @@ func validateTargetPrimary(path *field.Path, unit *Unit, center string, lookup L
 	if !ok {
 		return field.ErrorList{field.Invalid(path, center, fmt.Sprintf("must not be set: unit %q has no store", unit.Name))}
 	}
-	if !hasMember(store, center) {
+	if !hasMember(store.Joined(), center) { // the plan of a Switchover refuses an elastic member that has not joined
 		return field.ErrorList{field.Invalid(path, center,
 			fmt.Sprintf("must be the center of a member of store %q", store.Name))}
 	}

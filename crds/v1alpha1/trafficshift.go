@@ -39,7 +39,8 @@ type TrafficShiftSpec struct {
 	// ramp says how fast the weights change.
 	// +optional
 	Ramp Ramp `json:"ramp,omitzero"`
-	// moves are moves of shards, as in a Switchover. They are done before the ramp, and undone at the end. Primaries of stores stay.
+	// moves are moves of shards, as in a Switchover. They are done before the ramp, and undone at the end. The primary of a store stays,
+	// unless toPrimary names another member, or the Store's spec.elasticMember.
 	// +optional
 	// +listType=atomic
 	Moves []Move `json:"moves,omitempty"`
@@ -151,13 +152,17 @@ type TrafficShiftStatus struct {
 	// observedGeneration is the generation that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// planHash is the hash of the spec and of the shards that move. An approval must contain it.
+	// planHash is the hash of the spec and of the shards and primaries that move. An approval must contain it.
 	// +optional
 	PlanHash string `json:"planHash,omitempty"`
 	// plan lists the shards that move out. The same shards move back.
 	// +optional
 	// +listType=atomic
 	Plan []PlannedMove `json:"plan,omitempty"`
+	// storePlan lists the stores whose primaries move out and back with the shards.
+	// +optional
+	// +listType=atomic
+	StorePlan []PlannedStore `json:"storePlan,omitempty"`
 	// approvedBy is the operator who approved the plan.
 	// +optional
 	ApprovedBy string `json:"approvedBy,omitempty"`
@@ -211,6 +216,10 @@ type ShiftState struct {
 	// shards says how far the moves of shards are.
 	// +optional
 	Shards ShiftedShards `json:"shards,omitzero"`
+	// joined lists the Stores whose elastic members the shift has made full members, and has not retired.
+	// +optional
+	// +listType=set
+	Joined []string `json:"joined,omitempty"`
 	// forced says that an operator has ended the shift by force. It then waits for nothing, and moves no shards.
 	// +optional
 	Forced bool `json:"forced,omitempty"`
@@ -316,7 +325,7 @@ type ShiftDecision struct {
 	// +optional
 	Reason string `json:"reason,omitempty"`
 	// force is for rollback and end. It removes the weights at once, even if the old centers lack room or their load is unknown. With end,
-	// the shards stay where they are.
+	// the shards and the primaries of stores stay where they are.
 	// +optional
 	Force bool `json:"force,omitempty"`
 }

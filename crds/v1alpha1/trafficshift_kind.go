@@ -186,13 +186,17 @@ func validateTrafficShiftReferences(shift, old *TrafficShift, lookup Lookup) (er
 	return append(errs, ShiftConflicts(shift, lookup)...)
 }
 
-// ShiftConflicts returns an error for each service that another approved shift steers at the same time.
+// ShiftConflicts returns an error for each service or store that another approved shift moves at the same time.
 func ShiftConflicts(shift *TrafficShift, lookup Lookup) (errs field.ErrorList) {
 	for other := range ShiftsOf(lookup) {
 		phase := other.Status.Phase
 		if other.Name == shift.Name || phase != ShiftScheduled && !phase.Running() || phase == ShiftReturning ||
 			!shift.Starts().Before(other.Ends()) || !other.Starts().Before(shift.Ends()) {
 			continue
+		}
+		if store := shift.Status.SharedStore(&other.Status); store != "" {
+			errs = append(errs, duplicate(field.NewPath("spec", "moves"), store, fmt.Sprintf(
+				"traffic shift %q moves the primary of this store until %s: choose other times, or end that shift", other.Name, other.SpecInForce().End)))
 		}
 		for i, service := range shift.Spec.Services {
 			if _, shared := other.Spec.Service(service.Name); shared {

@@ -34,7 +34,7 @@ func ValidateTrafficShift(shift *TrafficShift) field.ErrorList {
 		validateShiftServices(path.Child("services"), spec.Services),
 		validateShiftWeights(path.Child("weights"), spec.Weights),
 		validateBetween(path.Child("ramp", "stepPercent"), spec.Ramp.StepPercent, 1, 100),
-		validateShiftMoves(path.Child("moves"), spec.Moves),
+		validateMoves(path.Child("moves"), spec.Moves),
 		validateShiftChecks(path.Child("checks"), spec.Checks),
 	)
 	if len(shift.Name) > maxShiftName {
@@ -126,17 +126,6 @@ func validateShiftWeights(path *field.Path, weights map[string]int32) (errs fiel
 	}
 	if len(weights) > 0 && sum != 100 {
 		errs = append(errs, field.Invalid(path, weights, fmt.Sprintf("are percentages and must sum to 100, not %d", sum)))
-	}
-	return errs
-}
-
-func validateShiftMoves(path *field.Path, moves []Move) field.ErrorList {
-	errs := validateMoves(path, moves)
-	for i, move := range moves[:min(len(moves), MaxMoves)] {
-		if move.ToPrimary != "" {
-			errs = append(errs, field.Forbidden(path.Index(i).Child("toPrimary"),
-				"a shift moves no primary, because that freezes all shards of the store: use a Switchover before the shift"))
-		}
 	}
 	return errs
 }

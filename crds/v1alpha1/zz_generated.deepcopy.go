@@ -4252,6 +4252,11 @@ func (in *ShiftState) DeepCopyInto(out *ShiftState) {
 		}
 	}
 	out.Shards = in.Shards
+	if in.Joined != nil {
+		in, out := &in.Joined, &out.Joined
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	return
 }
 
@@ -4554,6 +4559,11 @@ func (in *StoreSpec) DeepCopyInto(out *StoreSpec) {
 		for i := range *in {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
+	}
+	if in.ElasticMember != nil {
+		in, out := &in.ElasticMember, &out.ElasticMember
+		*out = new(StoreMember)
+		(*in).DeepCopyInto(*out)
 	}
 	if in.LossLimit != nil {
 		in, out := &in.LossLimit, &out.LossLimit
@@ -5158,6 +5168,11 @@ func (in *TrafficShiftStatus) DeepCopyInto(out *TrafficShiftStatus) {
 		for i := range *in {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
+	}
+	if in.StorePlan != nil {
+		in, out := &in.StorePlan, &out.StorePlan
+		*out = make([]PlannedStore, len(*in))
+		copy(*out, *in)
 	}
 	if in.ApprovedAt != nil {
 		in, out := &in.ApprovedAt, &out.ApprovedAt

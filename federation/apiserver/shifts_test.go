@@ -70,7 +70,7 @@ func TestInvalidShiftsAreRefusedByField(t *testing.T) {
 		{`checks: [{maxErrorPercent: "0,5"}]`, "spec.checks[0].maxErrorPercent", "with a point"},
 		{"checks: [{maxErrorPercent: 1 %}]", "spec.checks[0].maxErrorPercent", "without a unit"},
 		{"checks: [{query: up, min: 2, max: 1.5}]", "spec.checks[0].max", "at least min"},
-		{"moves: [{unitization: users, unit: rz01, toCenters: [sh-a], toPrimary: sh-a}]", "spec.moves[0].toPrimary", "moves no primary"},
+		{"moves: [{unitization: users, unit: rz01, toCenters: [sh-a], toPrimary: SH}]", "spec.moves[0].toPrimary", "SH"},
 		{"moves: [{unitization: users, unit: rz01, toCenters: [sh-a], shards: [{from: 20, to: 30}]}]", "spec.moves[0].shards[0]", "is unit rz02's"},
 	} {
 		if a := s.applyShift(t, "sale", c.line); !a.says(http.StatusUnprocessableEntity, c.field, c.words) {

@@ -12687,7 +12687,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftDecision(ref common.ReferenceCal
 					},
 					"force": {
 						SchemaProps: spec.SchemaProps{
-							Description: "force is for rollback and end. It removes the weights at once, even if the old centers lack room or their load is unknown. With end, the shards stay where they are.",
+							Description: "force is for rollback and end. It removes the weights at once, even if the old centers lack room or their load is unknown. With end, the shards and the primaries of stores stay where they are.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -13022,6 +13022,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftState(ref common.ReferenceCallba
 							Description: "shards says how far the moves of shards are.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ShiftedShards{}.OpenAPIModelName()),
+						},
+					},
+					"joined": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "joined lists the Stores whose elastic members the shift has made full members, and has not retired.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
 						},
 					},
 					"forced": {
@@ -13862,6 +13881,12 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallbac
 							},
 						},
 					},
+					"elasticMember": {
+						SchemaProps: spec.SchemaProps{
+							Description: "elasticMember is a further copy, to which a TrafficShift may move the primary. It copies and follows the primary while its keeper runs. It counts for commits and fences only while status.elasticJoined is set. It needs the driver postgres.",
+							Ref:         ref(v1alpha1.StoreMember{}.OpenAPIModelName()),
+						},
+					},
 					"primary": {
 						SchemaProps: spec.SchemaProps{
 							Description: "primary is the center of the first primary, to which a return to the baseline also moves the store. The current primary is in status.primary; switchovers change it.",
@@ -13995,6 +14020,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 					"withoutStandby": {
 						SchemaProps: spec.SchemaProps{
 							Description: "withoutStandby says that the primary of a degraded store waits for no standby.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"elasticJoined": {
+						SchemaProps: spec.SchemaProps{
+							Description: "elasticJoined says that a TrafficShift has made spec.elasticMember a full member.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -15329,7 +15361,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftSpec(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "moves are moves of shards, as in a Switchover. They are done before the ramp, and undone at the end. Primaries of stores stay.",
+							Description: "moves are moves of shards, as in a Switchover. They are done before the ramp, and undone at the end. The primary of a store stays, unless toPrimary names another member, or the Store's spec.elasticMember.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -15383,7 +15415,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 					},
 					"planHash": {
 						SchemaProps: spec.SchemaProps{
-							Description: "planHash is the hash of the spec and of the shards that move. An approval must contain it.",
+							Description: "planHash is the hash of the spec and of the shards and primaries that move. An approval must contain it.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -15401,6 +15433,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 								Schema: &spec.Schema{
 									SchemaProps: spec.SchemaProps{
 										Ref: ref(v1alpha1.PlannedMove{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"storePlan": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "storePlan lists the stores whose primaries move out and back with the shards.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.PlannedStore{}.OpenAPIModelName()),
 									},
 								},
 							},
@@ -15495,6 +15545,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 							Ref:         ref(v1alpha1.ShiftedShards{}.OpenAPIModelName()),
 						},
 					},
+					"joined": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "joined lists the Stores whose elastic members the shift has made full members, and has not retired.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 					"forced": {
 						SchemaProps: spec.SchemaProps{
 							Description: "forced says that an operator has ended the shift by force. It then waits for nothing, and moves no shards.",
@@ -15563,7 +15632,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_TrafficShiftStatus(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftExtension{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName(), v1alpha1.ShiftEvent{}.OpenAPIModelName(), v1alpha1.ShiftExtension{}.OpenAPIModelName(), v1alpha1.ShiftedService{}.OpenAPIModelName(), v1alpha1.ShiftedShards{}.OpenAPIModelName()},
 	}
 }
 
