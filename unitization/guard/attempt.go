@@ -45,7 +45,7 @@ func (a *attempts) again(ctx context.Context, err error) bool {
 	c := a.client
 	c.count.refused.Add(1)
 	a.tell(CallRefused, r)
-	if r.Reason == BadShard || a.once {
+	if r.Reason.Final() || a.once {
 		return a.giveUp(r)
 	}
 	// The owner in a refusal is only a hint: the next guard decides for itself.

@@ -14,8 +14,8 @@ import (
 	"pentad.dev/pentad/unitization/shed"
 )
 
-// UnaryClientInterceptor adds the shard to each call, and repeats the call if a guard refuses it. It also sends the importance in the
-// context, if there is one. It never repeats a call that was refused because of overload.
+// UnaryClientInterceptor adds the shard to each call, and repeats the call if a guard refuses it. It also sends the importance and the
+// mark in the context. It never repeats a call that was refused because of overload.
 func (c *Client) UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption) error {
@@ -36,7 +36,7 @@ func (c *Client) UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	}
 }
 
-// StreamClientInterceptor adds the shard and the importance to each call. If a stream is refused before it is open, as routes do, it is
+// StreamClientInterceptor adds the shard, the importance and the mark to each call. If a stream is refused before it is open, as routes do, it is
 // tried again. After that, its messages may already have been sent, so the caller gets the refusal.
 func (c *Client) StreamClientInterceptor() grpc.StreamClientInterceptor {
 	return func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, streamer grpc.Streamer,

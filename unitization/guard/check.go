@@ -11,7 +11,9 @@ import (
 type Decision struct {
 	Reason Reason
 	// Read says that the request only reads. Such requests are admitted without a permit.
-	Read        bool
+	Read bool
+	// Marked says that the request has the mark of a load test.
+	Marked      bool
 	Unitization string
 	Shard       int
 	// Since is the epoch of the shard's range, or 0 if it is unknown.
@@ -33,17 +35,18 @@ type Decision struct {
 }
 
 // Check decides on one request to the service. method is the gRPC path, and shards are all values of HeaderShard. An admitted write
-// is in progress until Release, which the caller must call. Check takes less than 100 ns and allocates nothing.
+// is in progress until Release, which the caller must call. Check takes less than 100 ns and allocates nothing. It sees no key,
+// so its writes keep the guard out of load tests: see AdmitMessage.
 func (g *Guard) Check(method string, shards []string) (d Decision) {
 	s := g.state.Load()
-	g.decide(&d, s, s.methods.Read(method) || g.cfg.broken.has(brokenUndeclaredReads), shards)
+	g.decide(&d, s, s.methods.Read(method) || g.cfg.broken.has(brokenUndeclaredReads), &Request{Shards: shards})
 	d.accept()
 	return d
 }
 
-// accept adds an admitted write to the load of its shard.
+// accept adds an admitted write to the load of its shard. A load test is no demand.
 func (d *Decision) accept() {
-	if d.count != nil {
+	if d.count != nil && !d.Marked {
 		d.count.accepted.Add(1)
 	}
 }
@@ -57,9 +60,14 @@ func (d *Decision) Release() {
 }
 
 // decide fills in an empty decision. It uses a pointer because a Decision is too large to copy for each request.
-func (g *Guard) decide(d *Decision, s *state, read bool, shards []string) {
-	m := s.own
+func (g *Guard) decide(d *Decision, s *state, read bool, r *Request) {
+	m, shards := s.own, r.Shards
 	d.Read, d.noShard = read, read && (m == nil || len(shards) == 0 && len(m.index) > 1)
+	d.Marked = r.Mark != ""
+	if d.Reason, d.detail = g.checkMark(&s.marks, read, r); d.Reason != "" {
+		d.Shard = -1
+		return
+	}
 	if m == nil {
 		if !read {
 			d.Reason, d.detail = NoPermit, "the guard has not received the ownership map of the service yet"
@@ -76,8 +84,15 @@ func (g *Guard) decide(d *Decision, s *state, read bool, shards []string) {
 		return
 	}
 	d.Shard = shard
-	if !read {
-		g.admit(d, s)
+	if read {
+		return
+	}
+	if g.admit(d, s); d.Reason != "" {
+		return
+	}
+	if d.Reason, d.detail = g.checkWrite(&s.marks, d.Unit, r); d.Reason != "" {
+		d.Cell = ""
+		d.Release()
 	}
 }
 

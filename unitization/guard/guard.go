@@ -107,12 +107,16 @@ type Guard struct {
 	closing atomic.Bool
 	// idle gets a value, while the guard drains, when a shard has no more writes in progress.
 	idle chan struct{}
+	// keyless says that a writer has shown no key since the state was last replaced.
+	keyless atomic.Bool
 	// followers has its own lock.
 	followers followers
 
 	mu sync.Mutex
 	// tables contains the routing rules. It is nil before the first ones.
 	tables *route.Tables
+	// received is the message from which tables was compiled. It is nil if a later one was ignored.
+	received *permitpb.RulesResponse
 	// newRules is closed and replaced when tables changes.
 	newRules chan struct{}
 	// reported contains the freezes in the last request.
@@ -134,6 +138,7 @@ type state struct {
 	all map[string]*owned
 	// draining says that the guard admits no more writes, for good.
 	draining bool
+	marks
 }
 
 // New fails if the configuration is invalid.
@@ -160,7 +165,7 @@ func New(cfg Config) (*Guard, error) {
 		Peers: cfg.Relays, Holder: holder{g}, Clock: cfg.Clock, Every: cfg.Every, Dial: cfg.Dial, Log: cfg.Log,
 		Metrics: cfg.Metrics,
 		Open: &permitpb.Open{
-			Holder: permitpb.Holder_HOLDER_GUARD, Name: cfg.Name, Cluster: cfg.Cluster, Center: cfg.Center, Cells: cfg.Cells,
+			Holder: permitpb.Holder_HOLDER_GUARD, Name: cfg.Name, Cluster: cfg.Cluster, Center: cfg.Center, Cells: cfg.Cells, MarksFor: cfg.Service,
 		},
 	})
 	if err != nil {
@@ -261,20 +266,25 @@ func (g *Guard) replace(s *state) {
 		for _, m := range s.all {
 			s.own = m
 		}
+		if g.tables != nil {
+			table = g.tables.Unitization(s.own.unitization)
+		}
 	}
+	g.refreshMarks(&s.marks, table)
 	g.state.Store(s)
 }
 
-// takeRules receives the routing rules from the relay. Invalid rules change nothing.
+// takeRules receives the routing rules from the relay. Invalid rules only end a load test.
 func (g *Guard) takeRules(r *permitpb.RulesResponse) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	tables := nextTables(g.tables, r, g.cfg.Log)
 	if tables == g.tables {
-		return
+		g.received = nil
+	} else {
+		close(g.newRules)
+		g.tables, g.received, g.newRules = tables, r, make(chan struct{})
 	}
-	close(g.newRules)
-	g.tables, g.newRules = tables, make(chan struct{})
 	s := *g.state.Load()
 	s.methods = nil
 	g.replace(&s)

@@ -8,7 +8,7 @@ import (
 	"pentad.dev/pentad/unitization/permit"
 )
 
-// holder implements permit.Holder, Waker and Releaser for the guard's stream.
+// holder implements permit.Holder, Waker, Releaser and Tester for the guard's stream.
 type holder struct{ g *Guard }
 
 func (h holder) Granted(p *permit.Permit) { h.g.granted(p) }
@@ -31,6 +31,7 @@ func (g *Guard) granted(p *permit.Permit) {
 	if g.cfg.broken.has(brokenCountsFromAnswer) {
 		t.asked = now
 	}
+	s.permit, s.needsRules = t, p.KeysReserved
 	for _, m := range p.Maps {
 		next, err := g.merge(s.all[m.GetUnitization()], m, t, now)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/route"
 	"pentad.dev/pentad/unitization/shed"
 )
@@ -20,11 +21,11 @@ const (
 
 // Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest and route.Preflight decide which requests are reads.
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
-// invalid shard, and 409 for other reasons. It is never 503, which proxies may retry on their own. WebSockets and event streams
-// end when their shard moves away: see Follow.
+// invalid shard, 403 for the rules of load tests, and 409 for other reasons. It is never 503, which proxies may retry on their own.
+// WebSockets and event streams end when their shard moves away: see Follow.
 func (g *Guard) Handler(next http.Handler) http.Handler {
 	if g.cfg.Limiter == nil {
-		return g.checkRequests(next)
+		return loadtest.Handler(g.checkRequests(next))
 	}
 	return g.cfg.Limiter.Handler(g.checkRequests(next))
 }
@@ -35,7 +36,7 @@ func (g *Guard) checkRequests(next http.Handler) http.Handler {
 		var d Decision
 		target := r.URL.RequestURI()
 		read := s.methods.ReadRequest(r.Method, target, r.Header.Values) || r.ContentLength == 0 && route.Preflight(r.Method, target, r.Header.Values)
-		g.decide(&d, s, read, r.Header.Values(HeaderShard))
+		g.decide(&d, s, read, &Request{r.Header.Values(HeaderShard), r.Header.Values(s.keys.Header), loadtest.Mark(r.Context())})
 		d.accept()
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {
@@ -73,6 +74,8 @@ func (r *Refusal) HTTP(h http.Header) (code int, body []byte) {
 		code = http.StatusMisdirectedRequest
 	case BadShard:
 		code = http.StatusBadRequest
+	case MarkMissing, BadMark, NoShadow, NoKey:
+		code = http.StatusForbidden
 	}
 	body, _ = json.Marshal(map[string]any{ // strings can always be encoded
 		"error": map[string]any{"status": "FAILED_PRECONDITION", "reason": r.Reason, "message": r.Error()},
@@ -87,7 +90,7 @@ func refusalOfHTTP(resp *http.Response) *Refusal {
 		return nil
 	}
 	switch resp.StatusCode {
-	case http.StatusMisdirectedRequest, http.StatusConflict, http.StatusBadRequest:
+	case http.StatusMisdirectedRequest, http.StatusConflict, http.StatusBadRequest, http.StatusForbidden:
 	default:
 		return nil
 	}
@@ -102,7 +105,7 @@ func refusalOfHTTP(resp *http.Response) *Refusal {
 	return r
 }
 
-// RoundTripper adds the shard and the importance to requests and repeats refused ones, as the gRPC interceptors do. A request with a
+// RoundTripper adds the shard, the importance and the mark to requests and repeats refused ones, as the gRPC interceptors do. A request with a
 // body is repeated only if it has GetBody. The caller gets the response of the last refusal. A nil base means
 // http.DefaultTransport.
 func (c *Client) RoundTripper(base http.RoundTripper) http.RoundTripper {

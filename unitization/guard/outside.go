@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/unitization/permit"
+	"pentad.dev/pentad/unitization/route"
 )
 
 // This file is for writers in other processes. They go on if the guard dies, and then a freeze waits only for the end of the permit. So
@@ -15,8 +16,13 @@ func Usable(left time.Duration) time.Duration { return left - left/10 }
 
 // Admit decides on a write that another process finishes within a limit. It is like Check, but also refuses the write if the permit ends
 // before the limit.
-func (g *Guard) Admit(shards []string, limit time.Duration) (d Decision) {
-	g.decide(&d, g.state.Load(), false, shards)
+func (g *Guard) Admit(shards []string, limit time.Duration) Decision {
+	return g.AdmitWrite(Request{Shards: shards}, limit)
+}
+
+// AdmitWrite is Admit for a write whose key and mark are known.
+func (g *Guard) AdmitWrite(r Request, limit time.Duration) (d Decision) {
+	g.decide(&d, g.state.Load(), false, &r)
 	if d.Reason == "" && Usable(d.Left) < limit && !d.keep {
 		d.Release()
 		d.Reason, d.Cell = NoPermit, ""
@@ -26,6 +32,17 @@ func (g *Guard) Admit(shards []string, limit time.Duration) (d Decision) {
 	g.tell(&d, "")
 	return d
 }
+
+// AdmitRead decides on a read by its key and mark.
+func (g *Guard) AdmitRead(r Request) (d Decision) {
+	r.Shards = nil
+	g.decide(&d, g.state.Load(), true, &r)
+	g.tell(&d, "")
+	return d
+}
+
+// Keys describes the keys of the service. It is zero without rules. The channel of Reads reports changes.
+func (g *Guard) Keys() route.Rules { return g.state.Load().keys }
 
 // Reads returns the declared reads of the service, and a channel that is closed when they may have changed. bound is false until the guard
 // has rules that name its service.
@@ -42,6 +59,9 @@ const keptFor = 3 * time.Second
 // Lease holds shards for a job. Each counts as a write in progress, until it is released or its time has ended. A Lease is not safe for
 // concurrent use.
 type Lease struct {
+	// ChecksMarks says that the job keeps test data out of real stores, as with AdmitMessage. Other jobs keep the guard out of load tests.
+	ChecksMarks bool
+
 	guard *Guard
 	held  map[*count]hold
 }
@@ -55,7 +75,7 @@ type hold struct {
 func (h hold) left(now permit.Instant) time.Duration { return h.lasts - now.Waited(h.from) }
 
 // NewLease returns a Lease without shards.
-func (g *Guard) NewLease() *Lease { return &Lease{g, map[*count]hold{}} }
+func (g *Guard) NewLease() *Lease { return &Lease{guard: g, held: map[*count]hold{}} }
 
 // Renew returns the shards that the job may write, and for how long from any moment before the call. It also returns those that the lease
 // still holds, but that the job must stop.
@@ -64,6 +84,9 @@ func (l *Lease) Renew() (shards, stop []int, holds time.Duration) {
 	s := l.guard.state.Load()
 	if s.own == nil {
 		return shards, stop, 0
+	}
+	if !l.ChecksMarks {
+		l.guard.noteKeyless(&s.marks)
 	}
 	for shard := range s.own.counts {
 		c, d := &s.own.counts[shard], Decision{Shard: shard}

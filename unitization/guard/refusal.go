@@ -29,7 +29,20 @@ const (
 	NoPermit Reason = "NO_PERMIT"
 	// BadShard means that the request does not have exactly one canonical shard.
 	BadShard Reason = "BAD_SHARD"
+	// MarkMissing means that the request has a reserved key, but not the mark of a load test.
+	MarkMissing Reason = "MARK_MISSING"
+	// BadMark means that the mark belongs to no running load test of the service, or that the key is not reserved.
+	BadMark Reason = "BAD_MARK"
+	// NoShadow means that the write is marked, and the unit's Store declares no shadow.
+	NoShadow Reason = "NO_SHADOW"
+	// NoKey means that the write has no key, so it may belong to a current or recent load test.
+	NoKey Reason = "NO_KEY"
 )
+
+// Final reports whether the request should not be tried again, in any cell.
+func (r Reason) Final() bool {
+	return r == BadShard || r == MarkMissing || r == BadMark || r == NoShadow || r == NoKey
+}
 
 // Refusal is the error of a refused request: FAILED_PRECONDITION with an ErrorInfo. It is never UNAVAILABLE, which callers and
 // proxies may retry on their own.

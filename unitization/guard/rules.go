@@ -27,6 +27,7 @@ func rulesOf(r *permitpb.RulesResponse) []route.Rules {
 		out := route.Rules{
 			Unitization: in.GetUnitization(), Shards: int(in.GetShards()), Header: in.GetHeader(), Skip: int(in.GetSkipDigits()),
 			Form: route.Form(in.GetKeyForm()), Overrides: map[string]int{},
+			Reserved: route.Reserved{Prefix: in.GetReservedPrefix(), Length: int(in.GetReservedLength())},
 		}
 		switch in.GetFunction() {
 		case permitpb.KeyFunction_KEY_FUNCTION_LAST_DIGITS:
@@ -61,20 +62,12 @@ func nextTables(known *route.Tables, r *permitpb.RulesResponse, log *slog.Logger
 	return tables
 }
 
-// refusals counts refusals by reason.
-type refusals struct{ frozen, wrongCell, noPermit, badShard atomic.Uint64 }
+var reasons = [...]Reason{Frozen, WrongCell, NoPermit, BadShard, MarkMissing, BadMark, NoShadow, NoKey}
 
-func (r *refusals) of(reason Reason) *atomic.Uint64 {
-	switch reason {
-	case Frozen:
-		return &r.frozen
-	case WrongCell:
-		return &r.wrongCell
-	case NoPermit:
-		return &r.noPermit
-	}
-	return &r.badShard
-}
+// refusals counts refusals by reason.
+type refusals [len(reasons)]atomic.Uint64
+
+func (r *refusals) of(reason Reason) *atomic.Uint64 { return &r[slices.Index(reasons[:], reason)] }
 
 func (r *refusals) add(reason Reason) { r.of(reason).Add(1) }
 
@@ -90,7 +83,7 @@ func (g *Guard) register(to prometheus.Registerer) {
 		}
 	}
 	labels := prometheus.Labels{"service": g.cfg.Service, "guard": g.cfg.Name}
-	for _, reason := range []Reason{Frozen, WrongCell, NoPermit, BadShard} {
+	for _, reason := range reasons {
 		add(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "pentad_guard_refused_total", Help: "Requests refused.",
 			ConstLabels: prometheus.Labels{"service": g.cfg.Service, "guard": g.cfg.Name, "reason": string(reason)},

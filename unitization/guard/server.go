@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 
@@ -33,7 +34,7 @@ func (g *Guard) checkUnary() grpc.UnaryServerInterceptor {
 		if beside(info.FullMethod) {
 			return handler(ctx, req)
 		}
-		d := g.Check(info.FullMethod, metadata.ValueFromIncomingContext(ctx, HeaderShard))
+		d := g.checkCall(ctx, info.FullMethod)
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
 			shed.IgnoreLatency(ctx)
@@ -68,7 +69,7 @@ func (g *Guard) checkStream() grpc.StreamServerInterceptor {
 			return handler(srv, ss)
 		}
 		shards := metadata.ValueFromIncomingContext(ss.Context(), HeaderShard)
-		d := g.Check(info.FullMethod, shards)
+		d := g.checkCall(ss.Context(), info.FullMethod)
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
 			ss.SetTrailer(r.trailer())
@@ -77,7 +78,7 @@ func (g *Guard) checkStream() grpc.StreamServerInterceptor {
 		ctx, stop := g.follow(ss.Context(), shards, streamKindOf(d.Read, false))
 		defer stop()
 		followed := followedStream{ss, ctx, d.Read}
-		s := &serverStream{ServerStream: followed, guard: g, method: info.FullMethod, shards: shards, now: d}
+		s := &serverStream{ServerStream: followed, guard: g, method: info.FullMethod, now: d}
 		s.ctx = context.WithValue(ctx, decisionKey{}, s.decision)
 		defer s.end()
 		err := ours(handler(srv, s))
@@ -103,7 +104,6 @@ type serverStream struct {
 	ctx    context.Context
 	guard  *Guard
 	method string
-	shards []string
 
 	mu sync.Mutex
 	// now is the decision on the last message.
@@ -129,7 +129,7 @@ func (s *serverStream) RecvMsg(m any) error {
 		}
 		return err
 	}
-	d := s.guard.Check(s.method, s.shards)
+	d := s.guard.checkCall(s.ctx, s.method)
 	s.guard.tell(&d, s.method)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,6 +210,9 @@ func (p Permission) Check() error {
 	}
 	if p.noShard {
 		return &Refusal{Reason: BadShard, Unitization: d.Unitization, Shard: -1, Detail: "the request was admitted as a read without a shard, so it may not write"}
+	}
+	if p.Marked && !slices.Contains(p.guard.state.Load().shadowed, d.Unit) {
+		return &Refusal{Reason: NoShadow, Unitization: d.Unitization, Shard: d.Shard, Detail: "the load test has ended, or the unit's Store has no shadow"}
 	}
 	if d.Since != p.Since && !p.Read {
 		return &Refusal{

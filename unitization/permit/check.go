@@ -18,7 +18,7 @@ const (
 func FromAnswer(asked Instant, a *permitpb.Answer) (*Permit, error) {
 	p := &Permit{
 		Asked: asked, Holds: time.Duration(a.GetHoldsNs()), Revision: a.GetRevision(),
-		Maps: a.GetMaps(), Stores: a.GetStores(),
+		Maps: a.GetMaps(), Stores: a.GetStores(), KeysReserved: a.GetKeysReserved(),
 	}
 	if p.Holds < 0 || p.Holds > Longest {
 		return nil, fmt.Errorf("%w: holds: %s: must be between 0 and %s", ErrMalformed, p.Holds, Longest)

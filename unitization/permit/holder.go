@@ -38,6 +38,9 @@ type Waker interface{ Wakes() <-chan struct{} }
 // will accept none. The client then tells its peer, so that no process waits for the end of the permit.
 type Releaser interface{ Released() bool }
 
+// Tester is a Holder that reports the uid of the load test whose data it keeps out of real stores, or an empty string.
+type Tester interface{ LoadTest() string }
+
 // Grantor gives permits to holders. Hop and stream.Root are grantors.
 type Grantor interface {
 	// Open registers a holder. The lease belongs to one stream, and is closed with it. Errors are ErrSessionClosed, ErrDenied and

@@ -29,6 +29,8 @@ type Permit struct {
 	Maps []*permitpb.Map
 	// Stores says which member of a store may accept writes. Only agents and stores get it.
 	Stores []*permitpb.StorePermit
+	// KeysReserved says that a Unitization in Maps reserves keys for load tests. Only guards get it.
+	KeysReserved bool
 }
 
 // Left returns the remaining time of the permit. The permit has ended if it is 0 or less. For a nil permit it is 0.

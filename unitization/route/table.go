@@ -51,6 +51,7 @@ type Table struct {
 	digits, skip int
 	overrides    map[string]int
 	methods      map[string]*Methods
+	keys         Rules
 }
 
 // CompileTable compiles the rules of one Unitization. It fails with a *RulesError.
@@ -59,6 +60,8 @@ func CompileTable(r Rules) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{name: r.Unitization, header: r.Header, shards: uint64(r.Shards), form: r.Form, methods: map[string]*Methods{}}
+	t.keys = r
+	t.keys.Overrides, t.keys.Services = nil, nil
 	if r.Shards > 1 && r.Function == LastDigits {
 		t.digits, t.skip = zeros(r.Shards), r.Skip
 	}
@@ -89,6 +92,9 @@ func (t *Table) Shards() int { return int(t.shards) }
 
 // Header returns the header that carries the key. It is empty if there is only one shard.
 func (t *Table) Header() string { return t.header }
+
+// Keys returns the rules without their overrides and services.
+func (t *Table) Keys() Rules { return t.keys }
 
 // Methods returns the methods of a service. It returns nil, which makes every method a write, if the service does not belong to
 // this Unitization.

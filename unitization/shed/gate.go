@@ -11,12 +11,14 @@ import (
 type gate struct {
 	search  search
 	methods methods
+	stress  stress
 	faults  faults
 	// maxWaiting bounds the sum of the queues.
 	maxWaiting int
 	// decided is called when a request that has waited is admitted or refused. It must not call the gate.
 	decided func(*request)
 
+	// inFlight includes the marked requests.
 	inFlight, waiting int
 	// queues contains the waiting requests of each importance, oldest first.
 	queues [Stress]list.List
@@ -62,13 +64,16 @@ func newGate(initialLimit, maxWaiting int, f faults, decided func(*request)) *ga
 func (g *gate) arrive(now time.Duration, r *request) {
 	g.advance(now)
 	r.arrived = now
+	g.stress.window.crowded = g.stress.window.crowded || !g.belowLimit()
 	switch {
 	case g.faults.shares.Active() && float64(g.inFlight) >= g.search.limit*(1.1-0.1*float64(r.importance)):
 		g.search.window.busy, g.search.window.waited = g.search.window.length, true
 		g.refuse(r)
+	case r.importance == Stress && (!g.stress.hasRoom(now, max(g.search.limit, defaultInitialLimit)) || !g.belowLimit()):
+		g.refuse(r)
 	case g.waiting == 0 && g.hasRoom():
 		g.admit(r)
-	case r.importance.patience() == 0, g.waiting >= g.maxWaiting && !g.displace(r.importance):
+	case g.waiting >= g.maxWaiting && !g.displace(r.importance):
 		g.search.noteWaiting()
 		g.refuse(r)
 	default:
@@ -104,6 +109,9 @@ func (g *gate) finish(now time.Duration, r *request, measure bool) {
 	g.advance(now)
 	r.state = ended
 	g.inFlight--
+	if r.importance == Stress {
+		g.stress.inFlight--
+	}
 	if measure {
 		g.measure(r)
 	}
@@ -125,7 +133,16 @@ func (g *gate) measure(r *request) {
 		method = ""
 	}
 	latency := max(g.now-r.started, time.Microsecond) // a coarse clock may not have moved
-	excess := g.methods.compare(g.now, method, math.Log(latency.Seconds()), g.search.calm())
+	if r.importance == Stress {
+		g.stress.answer(g.now, r, latency, g.stress.methods.compare(g.now, method, math.Log(latency.Seconds()), false))
+		return
+	}
+	// The latency during a load test must not become the usual one.
+	tested := g.now < g.stress.until
+	excess := g.methods.compare(g.now, method, math.Log(latency.Seconds()), g.search.calm() && !tested)
+	if tested {
+		g.stress.answer(g.now, r, latency, excess)
+	}
 	// A request from an earlier window ran under another limit.
 	if r.window == g.search.window.id {
 		g.search.answer(excess, r.inFlight)
@@ -133,16 +150,25 @@ func (g *gate) measure(r *request) {
 }
 
 func (g *gate) advance(now time.Duration) {
-	g.search.pass(now-g.now, g.inFlight, g.waiting > 0)
+	g.search.pass(now-g.now, g.realInFlight(), g.waiting > 0)
 	g.now = now
 }
 
-func (g *gate) hasRoom() bool { return float64(g.inFlight) < g.search.limit }
+// realInFlight leaves out the marked requests, so that they never take the place of a real one.
+func (g *gate) realInFlight() int { return g.inFlight - g.stress.inFlight }
+
+func (g *gate) belowLimit() bool { return float64(g.realInFlight()) < g.search.limit }
+
+// hasRoom reports whether a real request fits. Each marked request in flight adds a place, because it slows the real ones down.
+func (g *gate) hasRoom() bool { return float64(g.realInFlight()-g.stress.inFlight) < g.search.limit }
 
 func (g *gate) admit(r *request) {
 	g.inFlight++
+	if r.importance == Stress {
+		g.stress.inFlight++
+	}
 	g.counts[r.importance-1].Admitted++
-	r.state, r.started, r.window, r.inFlight = admitted, g.now, g.search.window.id, g.inFlight
+	r.state, r.started, r.window, r.inFlight = admitted, g.now, g.search.window.id, g.realInFlight()
 }
 
 func (g *gate) refuse(r *request) {

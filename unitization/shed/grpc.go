@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/orca"
 	"google.golang.org/grpc/status"
+
+	"pentad.dev/pentad/unitization/loadtest"
 )
 
 // UnaryServerInterceptor holds each call until the limit has room for it, or refuses it. A call is in flight until its handler returns,
@@ -71,7 +73,7 @@ type serverStream struct {
 
 func (s *serverStream) Context() context.Context { return s.ctx }
 
-// UnaryClientInterceptor sends the importance in the context with each call. If the context has none, it changes nothing.
+// UnaryClientInterceptor sends the importance and the mark in the context with each call. If it has neither, it changes nothing.
 func UnaryClientInterceptor() grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption) error {
@@ -87,7 +89,7 @@ func StreamClientInterceptor() grpc.StreamClientInterceptor {
 	}
 }
 
-// OutgoingContext returns ctx with its importance in the metadata of outgoing gRPC calls. It replaces any earlier value of the header.
+// OutgoingContext returns ctx with its importance and its mark in the metadata of outgoing gRPC calls. They replace earlier values.
 func OutgoingContext(ctx context.Context) context.Context {
 	value, ok := outgoing(ctx)
 	if !ok {
@@ -98,5 +100,8 @@ func OutgoingContext(ctx context.Context) context.Context {
 		md = metadata.MD{}
 	}
 	md.Set(HeaderImportance, value)
+	if mark := loadtest.Mark(ctx); mark != "" {
+		md.Set(loadtest.Header, mark)
+	}
 	return metadata.NewOutgoingContext(ctx, md)
 }

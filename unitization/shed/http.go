@@ -4,14 +4,16 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"pentad.dev/pentad/unitization/loadtest"
 )
 
 // Handler holds each request until the limit has room for it, or refuses it with 429. A request is in flight until next returns. Its
-// context has its importance.
+// context has its importance and its mark.
 //
 // Responses that stream for long, such as server-sent events, must be listed in Config.Exempt.
 func (l *Limiter) Handler(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return loadtest.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ticket, importance, err := l.AcquireHTTP(r.Context(), r.Method, r.URL.RequestURI(), r.Header)
 		switch {
 		case err != nil:
@@ -26,13 +28,16 @@ func (l *Limiter) Handler(next http.Handler) http.Handler {
 			defer func() { ticket.end(!inner.ignored.Load()) }()
 			next.ServeHTTP(w, r.WithContext(inner))
 		}
-	})
+	}))
 }
 
 // AcquireHTTP is Acquire for an HTTP request, which may be a gRPC call. target is the escaped path with the query. It always returns the
 // importance of the request. For an exempt request, both the ticket and the error are nil.
 func (l *Limiter) AcquireHTTP(ctx context.Context, method, target string, header http.Header) (*Ticket, Importance, error) {
 	importance := l.importance(ctx, header.Values(HeaderImportance))
+	if header.Get(loadtest.Header) != "" {
+		importance = Stress
+	}
 	isWebSocket := method == http.MethodGet && strings.EqualFold(header.Get("Upgrade"), "websocket")
 	if isWebSocket || l.exempt.ReadRequest(method, target, header.Values) {
 		return nil, importance, nil
@@ -75,7 +80,7 @@ func isIdentifier(segment string) bool {
 	return len(segment) > maxSegment || !isVersion && strings.ContainsAny(segment, "0123456789")
 }
 
-// RoundTripper sends the importance in the context with each request. If the context has none, it changes nothing. A nil base means
+// RoundTripper sends the importance and the mark in the context with each request. If it has neither, it changes nothing. A nil base means
 // http.DefaultTransport.
 func RoundTripper(base http.RoundTripper) http.RoundTripper {
 	if base == nil {
@@ -93,6 +98,9 @@ func (t roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
 			r.Header = http.Header{}
 		}
 		r.Header.Set(HeaderImportance, value)
+		if mark := loadtest.Mark(r.Context()); mark != "" {
+			r.Header.Set(loadtest.Header, mark)
+		}
 	}
 	return t.base.RoundTrip(r)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/route"
 )
 
@@ -20,7 +21,7 @@ const (
 	MostImportant Importance = 1
 	// LeastImportant is the last importance that a header can state.
 	LeastImportant Importance = 4
-	// Stress marks test traffic within a process. It never waits for the limit. Outgoing calls carry it as LeastImportant.
+	// Stress is the importance of a request with the mark of a load test. It never waits. Outgoing calls carry it as LeastImportant.
 	Stress Importance = 5
 )
 
@@ -68,8 +69,11 @@ func ImportanceOf(ctx context.Context) (Importance, bool) {
 	return MostImportant, false
 }
 
-// outgoing returns the value of HeaderImportance for calls that are made with ctx, or false if ctx has no importance.
+// outgoing returns the value of HeaderImportance for calls that are made with ctx, or false if ctx has neither importance nor mark.
 func outgoing(ctx context.Context) (string, bool) {
+	if loadtest.Marked(ctx) {
+		return LeastImportant.String(), true
+	}
 	i, ok := ImportanceOf(ctx)
 	return min(i, LeastImportant).String(), ok
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/route"
 )
 
@@ -185,8 +186,11 @@ func (t *Ticket) end(measure bool) {
 	l.gate.finish(l.now(), &t.request, measure)
 }
 
-// importance returns the least important of the service, the request's header, and ctx.
+// importance returns the least important of the service, the request's header, and ctx. A marked request has Stress.
 func (l *Limiter) importance(ctx context.Context, header []string) Importance {
+	if loadtest.Marked(ctx) {
+		return Stress
+	}
 	inContext, _ := ImportanceOf(ctx)
 	return max(l.cfg.Importance, ParseImportance(header), inContext)
 }

@@ -34,6 +34,9 @@ type scene struct {
 	firstCosts float64
 	// cold leaves out the time before the scene.
 	cold bool
+	// marked is the load of a test at the end of the scene. It rises from 0, unless it is sudden.
+	marked float64
+	sudden bool
 }
 
 // tally counts the requests that callers have made.
@@ -46,6 +49,8 @@ func (t tally) refusedPercent() float64  { return 100 * float64(t.refused) / flo
 type outcome struct {
 	// first and all count the requests during the scene, and after those that follow it.
 	first, all, after tally
+	// marked counts the requests of a load test. The other tallies leave them out.
+	marked tally
 	// latencies belong to the answered requests in first.
 	latencies []time.Duration
 }
@@ -106,6 +111,9 @@ func simulate(sc scene, f *faults, seeds int) *outcome {
 			}
 		}
 		s.nextCall()
+		if sc.marked > 0 {
+			s.after(simBefore-s.now, s.nextMarkedCall)
+		}
 		for len(s.events) > 0 {
 			e := heap.Pop(&s.events).(simEvent)
 			s.now = e.at
@@ -144,6 +152,19 @@ func (s *simulation) nextCall() {
 	s.attempt(c, 1)
 	if s.now < simBefore+simScene+simAfter {
 		s.after(time.Duration(s.random.ExpFloat64()/(first+others)*float64(time.Second)), s.nextCall)
+	}
+}
+
+// nextMarkedCall makes a call of the load test, and schedules the next one.
+func (s *simulation) nextMarkedCall() {
+	s.outcome.marked.made++
+	s.attempt(&simCall{importance: Stress, made: s.now, tallies: []*tally{&s.outcome.marked}}, 0)
+	rate := s.scene.marked * simInstances * simWorkers / simWork.Seconds()
+	if !s.scene.sudden {
+		rate *= max(0.05, float64(s.now-simBefore)/float64(simScene))
+	}
+	if s.inScene() {
+		s.after(time.Duration(float64(time.Second)/rate), s.nextMarkedCall)
 	}
 }
 

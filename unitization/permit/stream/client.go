@@ -24,7 +24,7 @@ type ClientConfig struct {
 	Peers []Peer
 	// Open describes the holder. If its session is empty, NewSession creates one. Required.
 	Open *permitpb.Open
-	// Holder receives the permits. It may also implement permit.Waker and permit.Releaser. Required.
+	// Holder receives the permits. It may also implement permit.Waker, permit.Releaser and permit.Tester. Required.
 	Holder Holder
 	// Clock is the holder's clock. With nil, it is permit.SystemClock.
 	Clock permit.Clock

@@ -141,6 +141,9 @@ func (c *Client) first(ctx context.Context, l *link) (*permit.Permit, error) {
 func (c *Client) ask(l *link, released bool) error {
 	ask := &permitpb.Ask{Number: l.asker.Ask(l.clock.Now()), Released: released}
 	ask.Closed, ask.Rendered = c.cfg.Holder.Closed(), c.cfg.Holder.Rendered()
+	if tester, ok := c.cfg.Holder.(permit.Tester); ok {
+		ask.LoadTest = tester.LoadTest()
+	}
 	l.reported = slices.Clone(ask.Closed)
 	c.count.asks.Inc()
 	if err := l.stream.Send(&permitpb.HoldRequest{Message: &permitpb.HoldRequest_Ask{Ask: ask}}); err != nil {
