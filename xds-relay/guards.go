@@ -43,12 +43,19 @@ func (g *guardedCells) note(cells []string) {
 // guardLease notes each request of a guard.
 type guardLease struct {
 	permit.Lease
-	guarded *guardedCells
-	cells   []string
+	permits *permits
+	open    *permitpb.Open
 }
 
 // Answer implements permit.Lease.
 func (l guardLease) Answer(ctx context.Context, ask *permitpb.Ask) (*permitpb.Answer, error) {
-	l.guarded.note(l.cells)
+	l.permits.guarded.note(l.open.GetCells())
+	l.permits.abilities.note(l.open, ask)
 	return l.Lease.Answer(ctx, ask)
+}
+
+// Close implements permit.Lease.
+func (l guardLease) Close() {
+	l.permits.abilities.forget(l.open)
+	l.Lease.Close()
 }

@@ -25,6 +25,8 @@ type permits struct {
 	server  *stream.Server
 	stores  *storePermits
 	guarded guardedCells
+	// abilities has what guards report about load tests.
+	abilities abilities
 	// reported is the last revision that was reported to the servers as the one in the resources. held is the revision of the permit.
 	reported atomic.Uint64
 	held     atomic.Uint64
@@ -43,7 +45,7 @@ func (p *permits) Open(ctx context.Context, open *permitpb.Open) (permit.Lease, 
 	if err != nil {
 		return nil, err
 	}
-	return guardLease{lease, &p.guarded, open.GetCells()}, nil
+	return guardLease{lease, p, open}, nil
 }
 
 // Granted implements permit.Holder.

@@ -62,7 +62,7 @@ func (r *Relay) reportProblems(ctx context.Context) error {
 		logChanges(r.log, logged, worst, all)
 		logged = worst
 		if err := errors.Join(r.loads.writer.SetProblems(all), r.loads.writer.SetGuarded(r.permits.guarded.list()),
-			r.loads.writer.SetGatewayReport(gateways.look(r))); err != nil {
+			r.loads.writer.SetGuards(r.permits.abilities.list()), r.loads.writer.SetGatewayReport(gateways.look(r))); err != nil {
 			r.log.Error("can't write the relay's problems into the load feed, so the servers keep older ones", "error", err)
 		}
 	}

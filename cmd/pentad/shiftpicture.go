@@ -76,6 +76,9 @@ func writeShiftService(b *bytes.Buffer, s answers.ShiftService, hold string) {
 		title += "; drops " + s.Dropped
 	}
 	fmt.Fprintln(b, title)
+	if s.Capacity != "" {
+		fmt.Fprintln(b, "  capacity:", s.Capacity)
+	}
 	var rows [][]string
 	for _, c := range s.Centers {
 		instances := strconv.Itoa(c.Ready)

@@ -25,6 +25,7 @@ func writeVerdict(out io.Writer, pages []page) {
 		writeStoresVerdict(out, pages)
 		writeApplicationsVerdict(out, pages)
 		writeRecoveries(out, pages)
+		writeActiveLoadTest(out, pages)
 		writeChangeControl(out, pages)
 		fmt.Fprintln(out)
 	}
@@ -41,4 +42,13 @@ func writeApplicationsVerdict(out io.Writer, pages []page) {
 		all = append(all, a.Name+" ("+a.Reason+")")
 	}
 	plain.Line(out, "applications: %d NOT READY: %s: see pentad app list", len(all), plain.Few(all, shownLeft))
+}
+
+// writeActiveLoadTest tells whoever looks into an incident that some of the load is a test.
+func writeActiveLoadTest(out io.Writer, pages []page) {
+	if knows := bestInformed(pages); knows != nil && knows.LoadTest != nil {
+		t := knows.LoadTest
+		plain.Line(out, "load test %s is %s for %s, approved by %s: to stop it, run pentad load-test stop %[1]s",
+			t.Name, t.Phase, plain.Few(t.Chain, shownLeft), t.ApprovedBy)
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/overview"
 )
 
 // seen returns the status page of a server in a cluster with the voters a to e.
@@ -95,6 +96,7 @@ func TestStatusNamesRecoveriesAndPlansThatNeedAttention(t *testing.T) {
 	var out strings.Builder
 	writeVerdict(&out, []page{seen("a", "leader", "a", func(s *server.Status) {
 		s.FailingEntries = []string{"shop"}
+		s.LoadTest = &overview.LoadTestStatus{Name: "sale", Phase: "Running", Chain: []string{"orders"}, ApprovedBy: "mei"}
 		s.Plans = []server.PlanStatus{{Name: "good", Ready: "True"}, {Name: "bad", Ready: "False"}, {Name: "blind", Ready: "Unknown"}}
 		s.Recoveries = []server.RecoveryStatus{
 			{Name: "one", Place: "region a", Mode: "Disaster", Phase: "Planned"}, {Name: "draft", Mode: "Drill", Phase: "Planned"},
@@ -107,6 +109,7 @@ recovery two (Drill, leaves region b) WAITS FOR A PERSON: step go waits
 recovery three (Planned, returns to region b) is running: step users
 entries (users' DNS names): 1 NOT READY: shop: see pentad entry explain NAME
 recovery plans: 2 NOT READY: bad (red), blind (unknown): see pentad recovery check NAME
+load test sale is Running for orders, approved by mei: to stop it, run pentad load-test stop sale
 `
 	if !strings.Contains(out.String(), want) {
 		t.Errorf("got\n%swant\n%s", out.String(), want)

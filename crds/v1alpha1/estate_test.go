@@ -78,6 +78,8 @@ func happen(object Object) {
 		object.Status = SwitchoverStatus{Phase: PhasePlanned, PlanHash: "abc"}
 	case *Application:
 		object.Status.Phase = ApplicationChecking
+	case *LoadTest:
+		object.Status.Phase = LoadTestPlanned
 	case *Release:
 		object.Status.Verdict = ReleaseGood
 	case *Entry:

@@ -47,7 +47,7 @@ func TestExamplesAreValid(t *testing.T) {
 		}
 	}
 	for _, kind := range Kinds() {
-		if !kinds[kind] && kind != KindRelease && kind != KindRemoval { // only servers write those
+		if !kinds[kind] && kind != KindRelease && kind != KindRemoval && kind != KindLoadTest { // only servers and commands write those
 			t.Errorf("docs/examples has no %s", kind)
 		}
 	}

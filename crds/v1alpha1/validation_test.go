@@ -297,7 +297,7 @@ func TestLevelsOfKinds(t *testing.T) {
 	for _, kind := range Kinds() {
 		want := max(1, map[string]uint32{
 			KindEstate: 2, KindTrafficShift: 4, KindRegistry: 4, KindApplication: 5, KindRelease: 5, KindRemoval: 5,
-			KindEntry: 5, KindRecoveryPlan: 5, KindRecovery: 5, KindTenant: 5, KindChangeFreeze: 5,
+			KindEntry: 5, KindRecoveryPlan: 5, KindRecovery: 5, KindTenant: 5, KindChangeFreeze: 5, KindLoadTest: 5,
 		}[kind])
 		if got := LevelOfKind(kind); got != want {
 			t.Errorf("%s: level %d, want %d", kind, got, want)

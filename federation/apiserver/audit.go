@@ -44,7 +44,7 @@ func auditBackend(out io.Writer) (audit.Backend, audit.PolicyRuleEvaluator) {
 	return withoutPolls{auditlog.NewBackend(out, auditlog.FormatJson, auditv1.SchemeGroupVersion)}, rules
 }
 
-// withoutPolls leaves out successful reads of the pages that consoles poll, which would rotate the changes away. A rule can't do that,
+// withoutPolls leaves out successful heartbeats and reads of the pages that consoles poll, which would rotate the changes away. A rule can't do that,
 // because rules apply before the result is known.
 type withoutPolls struct{ audit.Backend }
 
@@ -54,7 +54,7 @@ func (b withoutPolls) ProcessEvents(events ...*auditinternal.Event) bool {
 }
 
 func isPoll(e *auditinternal.Event) bool {
-	if e.Verb != "get" || e.ResponseStatus == nil || e.ResponseStatus.Code != http.StatusOK {
+	if e.Verb != "get" && !isHeartbeat(e.Verb, e.RequestURI) || e.ResponseStatus == nil || e.ResponseStatus.Code != http.StatusOK {
 		return false
 	}
 	uri, err := url.ParseRequestURI(e.RequestURI)

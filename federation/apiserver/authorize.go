@@ -99,12 +99,21 @@ func requestedKind(a authorizer.Attributes) string {
 
 // roleFor returns the role for a request that isn't a read.
 func roleFor(a authorizer.Attributes) v1alpha1.Role {
+	if isHeartbeat(a.GetVerb(), a.GetPath()) { // its handler also asks for the test's credential
+		return v1alpha1.RoleOperator
+	}
 	kind, action := requestedKind(a), a.GetSubresource()
 	if kind == "" || !slices.Contains(writeVerbs(), a.GetVerb()) ||
 		action != "" && (a.GetVerb() != "create" || v1alpha1.Describe(kind).Decisions()[action] == nil) {
 		return v1alpha1.RoleAdmin
 	}
 	return roleToWrite(kind, action)
+}
+
+// isHeartbeat reports whether a request keeps a load test alive.
+func isHeartbeat(verb, urlPath string) bool {
+	matches, _ := path.Match("/v1/loadtests/*/heartbeat", urlPath)
+	return verb == "post" && matches && path.Clean(urlPath) == urlPath
 }
 
 // roleToWrite returns the role that posts an action of a kind. Without an action, it returns the role that writes the objects.

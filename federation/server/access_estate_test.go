@@ -42,6 +42,7 @@ var resourcesOfRights = map[string]string{
 	"edit":   "applications unitizations",
 	"operate": `switchovers switchovers/approve switchovers/abort
 		trafficshifts trafficshifts/approve trafficshifts/rollback trafficshifts/resume trafficshifts/end trafficshifts/extend
+		loadtests loadtests/approve loadtests/stop
 		recoveries recoveries/approve recoveries/retry recoveries/skip recoveries/abort recoveryplans/approve recoveryplans/revoke
 		applications/approve applications/pause applications/resume applications/rollback applications/retry applications/confirm removals/confirm`,
 	"glass":  "estates/break-glass",
@@ -55,6 +56,8 @@ var rightsOfRoutes = map[string]string{
 	"GET /pentad/reconciliation": "read", "GET /pentad/servers": "read", "GET /pentad/identities": "read", "GET /pentad/joining": "read",
 	"GET /v1/services": "read", "GET /v1/services/{name}": "read", "GET /v1/load": "read", "GET /v1/stores": "read", "GET /v1/stores/{name}": "read",
 	"GET /v1/shifts/{name}": "read", "GET /v1/names.Plural": "read", "GET /v1/names.Plural/{name}": "read",
+
+	"POST /v1/loadtests/{name}/heartbeat": "operate",
 
 	"GET /pentad/tokens": "tokens",
 	"GET backupPath":     "estate",

@@ -39,6 +39,7 @@ var teamSpecs = map[string]string{
 	"Recovery":     `plan: @, mode: Disaster`,
 	"Tenant": `namespaces: [@], services: [@], stores: [@], clusters: [@], members: [{group: "team:@-viewer", roles: [viewer]},
 		{group: "team:@-editor", roles: [editor]}, {group: "team:@-operator", roles: [operator]}, {group: "team:@-responder", roles: [responder]}]`,
+	"LoadTest":     `services: [web.@], unguarded: [web.@], checks: [{maxMeanLatency: 1s}], maxDuration: 1m0s, credentialSHA256: ` + strings.Repeat("a", 64),
 	"ChangeFreeze": `environments: [production], start: "2099-01-01T00:00:00Z", end: "2099-01-02T00:00:00Z"`,
 }
 

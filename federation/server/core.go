@@ -202,6 +202,7 @@ func (s *Core) serveGRPC() {
 	s.link = s.newLink()
 	linkpb.RegisterLinkServer(s.grpc, s.link)
 	intentpb.RegisterIntentServer(s.grpc, forwarded{server: s})
+	intentpb.RegisterLoadTestsServer(s.grpc, heartbeats{core: s})
 	eventspb.RegisterEventsServer(s.grpc, s.events)
 	intentpb.RegisterMembershipServer(s.grpc, membershipService{membership: s.membership})
 	signs, audit := &issuer{base: s.base, authority: s.config.intermediate}, &identityAudit{log: s.log, out: s.env.Audit}

@@ -37,6 +37,7 @@ func (s *operators) servicePages(mux *http.ServeMux) {
 	mux.HandleFunc("GET /v1/load", pages.inTurn(pages.loadPage))
 	mux.HandleFunc("GET /v1/services/{name}", pages.inTurn(pages.show))
 	pages.kindPages(mux)
+	mux.Handle("POST /v1/loadtests/{name}/heartbeat", heartbeats{core: s.Core})
 	mux.HandleFunc("GET /v1/stores", pages.inTurn(pages.stores))
 	mux.HandleFunc("GET /v1/stores/{name}", pages.inTurn(pages.store))
 }

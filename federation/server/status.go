@@ -41,7 +41,7 @@ func (s *Core) status() Status {
 		Reconciling: s.machine.View().Ownership().Reconciling(), Revision: s.machine.Revision(),
 		Feeds: s.feeds.Report(), Peers: s.follower.Status(), PeerCenters: centers,
 		Clusters: s.clusterStatus(), Certificates: s.certificateProblems(), Stores: s.storeStatuses(),
-		Plans: s.planStatuses(), Recoveries: s.recoveryStatuses(), FailingEntries: s.failingEntries(),
+		Plans: s.planStatuses(), Recoveries: s.recoveryStatuses(), FailingEntries: s.failingEntries(), LoadTest: s.activeLoadTest(),
 		Changes: changecontrol.Summarize(s.machine.View().Lookup(), time.Now()),
 	}
 }

@@ -61,6 +61,8 @@ func subjectOf(object v1alpha1.Object) subject {
 			return open(&o.Status.Approvals, p.PlanHash, true)
 		}
 		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.ShiftPlanned)
+	case *v1alpha1.LoadTest:
+		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.LoadTestPlanned)
 	case *v1alpha1.Recovery:
 		return open(&o.Status.Approvals, o.Status.PlanHash, !o.Status.Phase.Ended())
 	case *v1alpha1.RecoveryPlan:

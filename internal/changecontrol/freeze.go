@@ -81,6 +81,8 @@ func (r Request) wayOut(object v1alpha1.Object, action string) bool {
 		return action != approve || o.Status.Phase != v1alpha1.ShiftPlanned
 	case *v1alpha1.Recovery:
 		return action != approve || o.Spec.Mode == v1alpha1.SwitchoverDisaster || o.Status.StartedAt != nil
+	case *v1alpha1.LoadTest:
+		return action == v1alpha1.LoadTestStop
 	case *v1alpha1.RecoveryPlan:
 		return action == v1alpha1.RecoveryRevoke
 	case *v1alpha1.Application:

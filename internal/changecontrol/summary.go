@@ -93,6 +93,8 @@ func (p Pending) Command() string {
 		return "pentad app approve " + p.Name + " --release " + release
 	case v1alpha1.KindTrafficShift:
 		noun = "shift"
+	case v1alpha1.KindLoadTest:
+		noun = "load-test"
 	}
 	words := []string{"pentad", noun, p.Action, p.Name}
 	if p.Step != "" {

@@ -162,7 +162,7 @@ func (r Request) environmentWithout(tenant *v1alpha1.Tenant, key v1alpha1.Tenant
 // passesFreeze reports whether a write changes nothing that runs, or is a way out. Drains and pauses are annotations, so they pass.
 func passesFreeze(object, old v1alpha1.Object) bool {
 	switch cmp.Or(object, old).(type) {
-	case *v1alpha1.Switchover, *v1alpha1.TrafficShift, *v1alpha1.Recovery, *v1alpha1.Removal:
+	case *v1alpha1.Switchover, *v1alpha1.TrafficShift, *v1alpha1.Recovery, *v1alpha1.Removal, *v1alpha1.LoadTest:
 		return true // a freeze refuses their approval or confirmation instead
 	case *v1alpha1.RecoveryPlan:
 		if old == nil { // a Disaster may need a new plan

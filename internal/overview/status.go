@@ -67,6 +67,8 @@ type Status struct {
 	// Plans lists the RecoveryPlans, and Recoveries the runs that have not ended.
 	Plans      []PlanStatus     `json:"recoveryPlans,omitempty"`
 	Recoveries []RecoveryStatus `json:"recoveries,omitempty"`
+	// LoadTest is the active load test, if there is one.
+	LoadTest *LoadTestStatus `json:"loadTest,omitempty"`
 	// FailingEntries names the Entries whose condition Ready is False.
 	FailingEntries []string `json:"failingEntries,omitempty"`
 	// Changes has the active freezes, the broken glasses and the approvals that wait for a second person.
@@ -155,4 +157,12 @@ type RecoveryStatus struct {
 	Failback bool                    `json:"failback,omitempty"`
 	Phase    v1alpha1.RecoveryPhase  `json:"phase"`
 	Message  string                  `json:"message"`
+}
+
+// LoadTestStatus is an active LoadTest.
+type LoadTestStatus struct {
+	Name       string                 `json:"name"`
+	Phase      v1alpha1.LoadTestPhase `json:"phase"`
+	Chain      []string               `json:"chain"`
+	ApprovedBy string                 `json:"approvedBy"`
 }

@@ -77,7 +77,7 @@ func (k Kind[O]) Any() *Any {
 
 func (c Controller[O]) any() Controller[v1alpha1.Object] {
 	return Controller[v1alpha1.Object]{
-		Run: c.Run, List: c.List,
+		Run: c.Run, List: c.List, Heartbeat: c.Heartbeat,
 		Explain: func(v View, object v1alpha1.Object, about answers.About) any { return c.Explain(v, object.(O), about) },
 		NewReconciler: func() Reconciler[v1alpha1.Object] {
 			reconcile := c.NewReconciler()

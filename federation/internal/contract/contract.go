@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/crds/answers"
@@ -140,6 +141,8 @@ type Env struct {
 	Contacts func() *Contacts
 	// Problems returns what each relay can't give its data planes. It may be nil.
 	Problems func() map[string][]load.Problem
+	// Guards returns what guards report about load tests, and why some may be missing.
+	Guards func() ([]load.Guards, string)
 	// Obstacle returns why the target cells of a plan can't take its shards now, or an empty string. It may be nil.
 	Obstacle func([]v1alpha1.PlannedMove) string
 	// Precheck returns the red checks that would stop the approval of a planned Switchover, or an empty string. It may be nil.
@@ -161,6 +164,8 @@ type Controller[O v1alpha1.Object] struct {
 	NewReconciler func() Reconciler[O]
 	// Run observes on every server until ctx ends. It may be nil.
 	Run func(ctx context.Context)
+	// Heartbeat is called on the leader when the command that runs an object shows that it is alive. It may be nil.
+	Heartbeat func(types.UID)
 	// Explain returns the answer to GET /v1/PLURAL/NAME, and List the answer to GET /v1/PLURAL. They run on any server, without a
 	// quorum. Explain must be set.
 	Explain func(v View, object O, about answers.About) any

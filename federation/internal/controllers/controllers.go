@@ -5,6 +5,7 @@ import (
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers/application"
 	"pentad.dev/pentad/federation/internal/controllers/entry"
+	"pentad.dev/pentad/federation/internal/controllers/loadtest"
 	"pentad.dev/pentad/federation/internal/controllers/recovery"
 	"pentad.dev/pentad/federation/internal/controllers/recoveryplan"
 	"pentad.dev/pentad/federation/internal/controllers/registry"
@@ -22,5 +23,6 @@ func All() []*contract.Any {
 		registry.Kind.Any(),
 		entry.Kind.Any(),
 		application.Kind.Any(),
+		loadtest.Kind.Any(),
 	}
 }

@@ -57,6 +57,7 @@ func open(env contract.Env) contract.Controller[*v1alpha1.TrafficShift] {
 			found := shift.Explain(o, seen)
 			found.About = about
 			found.Warnings = append(found.Warnings, dividedWarnings(env.View().Lookup(), env.Feeds, o)...)
+			addCapacities(&found, env.View().Lookup(), env.Feeds)
 			return found
 		},
 	}
