@@ -89,7 +89,7 @@ func (l *loads) resolve(cluster, center string) (service string, to load.Target,
 		if called, ok = render.CalledBy(cluster, c); !ok {
 			return
 		}
-		service, to = called.Service.Name, load.Target{Center: strings.Clone(center), Unit: called.Unit}
+		service, to = called.Service.Name, load.Target{Center: strings.Clone(center), Unit: called.Unit, Marked: called.Marked}
 		if center == "" {
 			to.Importance = called.Importance
 		} else {

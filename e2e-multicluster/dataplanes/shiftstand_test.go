@@ -36,6 +36,8 @@ type stand struct {
 	ports   map[string]uint32
 	// reports registers the service for load reports, if the test wants them.
 	reports []func(*grpc.Server)
+	// telemetry is for the next proxy.
+	telemetry bootstrap.Telemetry
 }
 
 func startStand(t testing.TB) *stand {
@@ -132,9 +134,9 @@ func (s *stand) relay(class render.Class) bootstrap.Config {
 // proxy starts an egress proxy or a gateway, and returns its address.
 func (s *stand) proxy(class render.Class) string {
 	free, relay := freeAddresses(s.T, 2), s.relay(class)
-	config, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{Config: relay, Listen: free[0], Admin: free[1]})
+	config, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{Config: relay, Listen: free[0], Admin: free[1], Telemetry: s.telemetry})
 	if class == render.ClassGateway {
-		config, _, err = bootstrap.Gateway(bootstrap.GatewayConfig{Config: relay, Listen: free[0], Admin: free[1], Plaintext: true})
+		config, _, err = bootstrap.Gateway(bootstrap.GatewayConfig{Config: relay, Listen: free[0], Admin: free[1], Plaintext: true, Telemetry: s.telemetry})
 	}
 	s.must(err)
 	s.proxies = append(s.proxies, startEnvoy(s.T, class.String(), free[0], free[1], "delta", config))

@@ -40,8 +40,10 @@ func encodeRoutes(typeURL, name string, m proto.Message, needs ...Name) (Resourc
 type omission uint8
 
 const (
+	// omitMarked refuses the calls of a load test.
+	omitMarked omission = 1 << iota
 	// omitFreeze sends the writes of frozen shards to their cell, as a data plane with older routes does.
-	omitFreeze omission = 1 << iota
+	omitFreeze
 	omitLanes
 	omitShift
 	omitRules
@@ -100,7 +102,7 @@ func (j routeJob) fit() (Resource, troubles, error) {
 	cause := fmt.Sprintf("port %s would have %v%s", j.service.Ports[j.port].GetName(), err, when(j.dubbo, " for Dubbo"))
 	var without omission
 	var parts []omission
-	for part := omitFreeze; part <= omitPolicy && tooLarge(err); part <<= 1 {
+	for part := omitMarked; part <= omitPolicy && tooLarge(err); part <<= 1 {
 		if j.effect(part) != "" {
 			without, parts = without|part, append(parts, part)
 			resource, found, err = j.render(without)
@@ -131,6 +133,8 @@ func (j routeJob) fit() (Resource, troubles, error) {
 // effect says what happens without a part. It is empty if the routes have no such part.
 func (j routeJob) effect(part omission) string {
 	switch s := j.service; {
+	case part == omitMarked && j.view.hasTwins(s) && !j.dubbo:
+		return "the calls of the load test are refused"
 	case part == omitFreeze && s.Units != nil && slices.ContainsFunc(s.Units.Ranges, func(r catalog.Range) bool { return r.Frozen }):
 		return "only guards and stores refuse the writes of frozen shards"
 	case part == omitLanes && len(j.pools.lanes) > 0:
@@ -148,6 +152,9 @@ func (j routeJob) effect(part omission) string {
 // render renders the routes without some parts.
 func (j routeJob) render(without omission) (Resource, troubles, error) {
 	s := *j.service
+	if without.has(omitMarked) && s.Marked == catalog.MarkedApart {
+		s.Marked = catalog.MarkedRefused
+	}
 	if without.has(omitLanes) {
 		j.pools.lanes = nil
 	}

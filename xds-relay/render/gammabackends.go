@@ -39,6 +39,9 @@ func (r *rendering) renderBackends(v View) error {
 		if nearOnly {
 			near := *s
 			near.Name, near.Clusters = r.service.Name+">"+name, slices.DeleteFunc(slices.Clone(s.Clusters), behindGateways)
+			if !v.hasTwins(r.service) { // the parent renders the endpoints of twins
+				near.Marked = r.service.Marked
+			}
 			s = &near
 		}
 		v := v.withSamples(s.Policy)

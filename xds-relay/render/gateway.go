@@ -78,7 +78,7 @@ func followGuards(config *routev3.RouteConfiguration) error {
 			}
 		}
 		if len(pools) != 1 {
-			r.Name = config.GetName()
+			r.Name = config.GetName() + when(strings.Contains(targetsOf(action)[0].GetName(), twinInfix), twinInfix)
 		}
 		specifier := &groupv3.PriorityGroupClusterSpecifier{OverrideMetadataNamespace: retryNamespace, PriorityGroups: []*groupv3.PriorityGroup{owner}}
 		if sticky := action.GetWeightedClusters().GetUseHashPolicy(); sticky != nil {

@@ -31,7 +31,7 @@ const headerWantedLane = "pentad-wanted-lane"
 var frontScript string
 
 // Front renders the routes with which gateways find the service and the shard of a request, and their scope. They depend only on what
-// is declared, so a switchover doesn't change them.
+// is declared and on the load test, so a switchover doesn't change them.
 func Front(services []catalog.Public) ([]Resource, error) {
 	verify, verifyErr := pack(&jwtv3.PerRouteConfig{RequirementSpecifier: &jwtv3.PerRouteConfig_RequirementName{RequirementName: tokenRule}})
 	byHost, keyed := map[string][]*routev3.Route{}, map[string]*v1alpha1.UnitizationSpec{}
@@ -54,7 +54,8 @@ func Front(services []catalog.Public) ([]Resource, error) {
 			}
 		}
 	}
-	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(keyTables(keyed) + laneTable(services) + readTables(services) + keysScript + frontScript)}})
+	tables := keyTables(keyed) + laneTable(services) + readTables(services) + markTables(services)
+	script, scriptErr := pack(&luav3.LuaPerRoute{Override: &luav3.LuaPerRoute_SourceCode{SourceCode: inline(tables + keysScript + markScript + frontScript)}})
 	config := &routev3.RouteConfiguration{
 		Name: frontName, IgnorePortInHostMatching: true, TypedPerFilterConfig: map[string]*anypb.Any{filterFront: script},
 	}
@@ -126,7 +127,7 @@ func keyTables(specs map[string]*v1alpha1.UnitizationSpec) string {
 		for _, o := range spec.Overrides {
 			fmt.Fprintf(&out, "[%s]=%d,", luaString(o.Key), o.Shard)
 		}
-		out.WriteString("}" + formFields(spec.Key) + "},\n")
+		out.WriteString("}" + formFields(spec.Key) + reservedField(spec.ReservedKeys) + "},\n")
 	}
 	out.WriteString("}\n")
 	return out.String()

@@ -1,5 +1,5 @@
--- Names the service of a request, and computes its shard as unitization/route does. The tables `unitizations` and `lanes_from`
--- and gatewaykeys.lua precede this text.
+-- Names the service of a request, and computes its shard as unitization/route does. The tables `unitizations` and `lanes_from`,
+-- gatewaykeys.lua and gatewaymark.lua precede this text.
 -- Requests come from anywhere, so each pattern here takes linear time.
 
 local longest_key = 256
@@ -129,8 +129,11 @@ function envoy_on_request(handle)
   local service, name = handle:streamInfo():routeName():match("^(%S+) ?(.*)")
   if not service then return end
   local unitization = unitizations[name]
+  local key, wrong
+  if unitization then key, wrong = key_of(handle, headers, unitization) end
+  local reason, message = check_mark(headers, service, key, unitization)
+  if reason then return forbid(handle, headers, service, reason, message) end
   if unitization then
-    local key, wrong = key_of(handle, headers, unitization)
     if key then
       headers:replace("x-pentad-shard", tostring(shard_of(key, unitization)))
     elseif wrong == unitization.missing and needs_no_key(headers, service) then

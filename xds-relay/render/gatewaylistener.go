@@ -29,6 +29,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"pentad.dev/pentad/internal/mark"
 	"pentad.dev/pentad/xds-relay/internal/headers"
 	"pentad.dev/pentad/xds-relay/telemetry"
 )
@@ -173,6 +174,7 @@ func newOpenListener(name string, at netip.AddrPort, manager *hcmv3.HttpConnecti
 func withoutOurHeaders() *earlyv3.HeaderMutation {
 	return &earlyv3.HeaderMutation{Mutations: []*mutationv3.HeaderMutation{
 		addHeader(headerWantedLane, "%REQ(x-pentad-lane)%", overwrite),
+		addHeader(headerWantedMark, "%REQ("+mark.Header+")%", overwrite),
 		{Action: &mutationv3.HeaderMutation_RemoveOnMatch_{RemoveOnMatch: &mutationv3.HeaderMutation_RemoveOnMatch{
 			KeyMatcher: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "x-pentad-"}},
 		}}},

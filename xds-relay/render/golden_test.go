@@ -118,7 +118,7 @@ func readable(t *testing.T, r Resource) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, script := range map[string]string{"gatewayfront.lua": keysScript + frontScript, "gatewayretry.lua": retryScript, "deadline.lua": deadlineScript} {
+	for name, script := range map[string]string{"gatewayfront.lua": keysScript + markScript + frontScript, "gatewayretry.lua": retryScript, "deadline.lua": deadlineScript} {
 		quoted, _ := protojson.Marshal(wrapperspb.String(script))
 		b = bytes.ReplaceAll(b, quoted[1:len(quoted)-1], []byte("-- "+name))
 	}

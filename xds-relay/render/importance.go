@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
@@ -123,10 +122,7 @@ func (f *refiner) withImportance(r *routev3.Route, header int32, callees []*refi
 // dropOf returns the share of a route's calls to a cluster that the shift of the cluster's service drops, and the cluster that drops them.
 // With routes of the Gateway API, that service is a backend, whose policy may raise the number of the importance.
 func dropOf(cluster string, r *routev3.Route, importance int32, callees []*refiner) (shed string, share uint32) {
-	port := cluster
-	if end := strings.IndexAny(cluster, "|/"); end >= 0 {
-		port = cluster[:end]
-	}
+	port := portIn(cluster)
 	for _, c := range callees {
 		if c.service.Shift != nil && portName(c.service.Name, c.port) == port {
 			importance = max(importance, c.declared(r))

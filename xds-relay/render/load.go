@@ -57,6 +57,8 @@ type Called struct {
 	Unit string
 	// Importance is 0, except for a cluster that drops the calls of this importance.
 	Importance int
+	// Marked says that the cluster takes the calls of a load test.
+	Marked bool
 }
 
 // CalledBy reads the name of a cluster. It returns false if the catalog has no such service and port, and for the copies that a
@@ -67,7 +69,8 @@ func CalledBy(cluster string, c Services) (Called, bool) {
 	if !ok {
 		return Called{}, false
 	}
-	called := Called{Service: s}
+	called := Called{Service: s, Marked: strings.Contains(rest, twinInfix)}
+	rest = strings.Replace(rest, twinInfix, "", 1)
 	if at := strings.LastIndexByte(rest, '/'); at >= 0 { // the key of a label may contain a slash, too
 		cells := unitCells(s)
 		if i := slices.IndexFunc(cells, func(c *catalog.Cell) bool { return c.Name == rest[at+1:] }); i >= 0 {

@@ -127,7 +127,7 @@ func onlyIn(cluster string, s *catalog.Service) *catalog.Service {
 	own := func(all []catalog.ClusterEndpoints) []catalog.ClusterEndpoints {
 		return slices.DeleteFunc(slices.Clone(all), func(c catalog.ClusterEndpoints) bool { return c.Cluster != cluster || len(c.Gateways) == 0 })
 	}
-	part := &catalog.Service{Name: s.Name, Details: s.Details, Clusters: own(s.Clusters), Cutovers: s.Cutovers}
+	part := &catalog.Service{Name: s.Name, Details: s.Details, Clusters: own(s.Clusters), Cutovers: s.Cutovers, Marked: s.Marked}
 	if len(part.Clusters) == 0 {
 		return part
 	}

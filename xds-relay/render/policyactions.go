@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/tiers"
 )
 
@@ -65,7 +66,7 @@ func enablePolicyFilters(configs *map[string]*anypb.Any, policy *v1alpha1.Servic
 }
 
 // proxyPolicy adds the rate limit to the routes of a port, and lets those with a timeout pass it on. gRPC clients do the latter by themselves.
-func proxyPolicy(host *routev3.VirtualHost, policy *v1alpha1.ServicePolicySpec) (err error) {
+func (f *refiner) proxyPolicy(host *routev3.VirtualHost) (err error) {
 	for _, r := range host.GetRoutes() {
 		if limit := r.GetRoute().GetMaxStreamDuration().GetMaxStreamDuration(); limit != nil && !refuses(r) {
 			err = errors.Join(err, configure(&r.TypedPerFilterConfig, filterDeadline, &luav3.LuaPerRoute{
@@ -76,18 +77,23 @@ func proxyPolicy(host *routev3.VirtualHost, policy *v1alpha1.ServicePolicySpec) 
 			}))
 		}
 	}
+	policy := f.service.Policy
 	if policy == nil || policy.Limits == nil || policy.Limits.CallsPerSecond == 0 {
 		return err
 	}
 	rate := policy.Limits.CallsPerSecond
-	return errors.Join(err, configure(&host.TypedPerFilterConfig, filterRate, &ratev3.LocalRateLimit{
+	limit := &ratev3.LocalRateLimit{
 		StatPrefix: "rate",
 		TokenBucket: &typev3.TokenBucket{
 			MaxTokens: uint32(cmp.Or(policy.Limits.Burst, rate)), TokensPerFill: wrapperspb.UInt32(uint32(rate)), FillInterval: durationpb.New(time.Second),
 		},
 		FilterEnabled: &corev3.RuntimeFractionalPercent{DefaultValue: percent(100)}, FilterEnforced: &corev3.RuntimeFractionalPercent{DefaultValue: percent(100)},
 		RateLimitedAsResourceExhausted: true,
-	}))
+	}
+	if f.service.Marked != catalog.MarkedIgnored {
+		f.view.limitMarkedApart(limit)
+	}
+	return errors.Join(err, configure(&host.TypedPerFilterConfig, filterRate, limit))
 }
 
 // configure adds the configuration of a filter to those of a route or a virtual host.

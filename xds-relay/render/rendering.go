@@ -11,7 +11,7 @@ import (
 type rendering struct {
 	service *catalog.Service
 	// A resource comes before those that name it.
-	assignments, poolAssignments, clusters, routes, listeners []Resource
+	assignments, twinAssignments, poolAssignments, clusters, routes, listeners []Resource
 	// bare contains the records of bare forms. Only a Renderer adds them.
 	bare []Resource
 	// cells belong to a service with units, in the order of its Units.Cells.
@@ -21,7 +21,7 @@ type rendering struct {
 }
 
 func (r rendering) parts() [][]Resource {
-	return [][]Resource{r.assignments, r.poolAssignments, r.clusters, r.routes, r.listeners, r.bare}
+	return [][]Resource{r.assignments, r.twinAssignments, r.poolAssignments, r.clusters, r.routes, r.listeners, r.bare}
 }
 
 // all returns all resources. A resource comes before those that name it.
@@ -55,6 +55,9 @@ func render(before rendering, s *catalog.Service, v View) (rendering, error) {
 	} else {
 		now.assignments, errs[0] = assignments(s, v)
 	}
+	if v.hasTwins(s) {
+		now.twinAssignments = twinAssignments(slices.Concat(now.assignments, now.poolAssignments))
+	}
 	if now.clusters = before.clusters; !same.clusters {
 		now.clusters, errs[1] = clusters(s, now.pools, v)
 	}
@@ -81,7 +84,7 @@ func likenessOf(before, now rendering, v View) likeness {
 	}
 	ports := portsAlike(before.service, s)
 	shape := ports && policiesAlike(before.service, s) && before.pools.alike(now.pools) && v.hasUnits(before.service) == v.hasUnits(s) &&
-		gatewaysAlike(before.service, s)
+		gatewaysAlike(before.service, s) && before.service.Marked == s.Marked
 	balanced := v.balancing(before.service) == v.balancing(s)
 	return likeness{
 		listeners: ports,

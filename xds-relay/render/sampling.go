@@ -46,7 +46,7 @@ func (v View) encodeEndpoints(all *endpointv3.ClusterLoadAssignment) (Resource, 
 	}
 	resource.Body = sample.Mark(resource.Body, limits)
 	marked := sample.Read(resource.Body)
-	if marked == nil || len(resource.Body) > sample.MaxWhole {
+	if marked == nil || len(resource.Body) > sample.MaxWhole-2*len(twinInfix) { // its twin must fit too
 		return v.encodeForAll(all)
 	}
 	if v.perCaller == 0 && marked.Covering() > 1 {

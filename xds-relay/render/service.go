@@ -61,8 +61,8 @@ func assignments(s *catalog.Service, v View) ([]Resource, error) {
 	return b.done(s)
 }
 
-// clusters renders the clusters of each port. They depend on ports, policy, pools, candidate cells and whether a shift runs, and for MOSN on
-// weights.
+// clusters renders the clusters of each port. They depend on ports, policy, pools, candidate cells and whether a shift or a load test runs,
+// and for MOSN on weights.
 func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 	b := builder{}
 	for _, p := range s.Ports {
@@ -73,6 +73,11 @@ func clusters(s *catalog.Service, all pools, v View) ([]Resource, error) {
 			poolClusters(s, destination{s.Name, p, ""}, all, v, &b)
 		}
 		v.shedClusters(s, p, &b)
+	}
+	if v.hasTwins(s) {
+		for _, c := range b.resources {
+			b.add(twinCluster(c))
+		}
 	}
 	return b.done(s)
 }
@@ -192,9 +197,12 @@ func (f *refiner) httpRoutes(config *routev3.RouteConfiguration) (Resource, erro
 	if class == ClassGRPC {
 		b.fail(f.nameInAdvance(host, f.useLegs(host)))
 	}
+	if class != ClassMOSN {
+		b.fail(f.routeMarked(host))
+	}
 	needs := needsOf(config)
 	if class.isEnvoy() {
-		b.fail(proxyPolicy(host, s.Policy))
+		b.fail(f.proxyPolicy(host))
 	}
 	if class == ClassEnvoy {
 		b.fail(configure(&config.TypedPerFilterConfig, filterDemand, &routev3.FilterConfig{Disabled: true}))

@@ -48,12 +48,17 @@ func (s Settings) metrics(p Proxy) tree {
 		}
 		return tree{"name": name, "tags": tags}
 	}
-	return extension("pentad.metrics", "extensions.access_loggers.stats.v3.Config", tree{
+	logger := extension("pentad.metrics", "extensions.access_loggers.stats.v3.Config", tree{
 		// The scope has no sharing_name, with which envoy --mode validate crashes.
 		"stats_scope": tree{"prefix": Scope, "max_counters": maxCounters, "max_histograms": maxHistograms, "enable_eviction": true},
 		"counters":    []tree{{"stat": stat("calls_total", union(s.labels(p), codes())), "value_fixed": 1}},
 		"histograms":  []tree{{"stat": stat("call_duration_milliseconds", s.labels(p)), "unit": "Milliseconds", "value_format": "%DURATION%"}},
 	})
+	// Queries of checks and autoscalers must not take the calls of a load test for real ones.
+	logger["filter"] = tree{"header_filter": tree{"header": tree{
+		"name": headerMark, "string_match": tree{"prefix": markPrefix}, "invert_match": true, "treat_missing_header_as_empty": true,
+	}}}
+	return logger
 }
 
 // accessLog returns an access logger that writes a line of JSON for each call. Envoy escapes the values. Text of the caller has a

@@ -71,6 +71,9 @@ const attempts = "%UPSTREAM_REQUEST_ATTEMPT_COUNT%"
 // Callers choose the values of these headers, so they must never become labels.
 const headerShard, headerLane = "x-pentad-shard", "x-pentad-lane"
 
+// headerMark has the credential of a load test, which begins with markPrefix. It must never be logged.
+const headerMark, markPrefix = "x-pentad-load-test", "pentad-lt-"
+
 // operator is a command operator of a format string.
 type operator struct {
 	Command   string `json:"command"`

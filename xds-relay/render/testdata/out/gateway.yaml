@@ -296,6 +296,9 @@ resources:
           local override_headers = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url"}
           local reads = {
           }
+          local mark = {header = "x-pentad-load-test", wanted = "pentad-wanted-mark", prefix = "pentad-lt-", length = 42}
+          local credentials = {
+          }
           -- gatewayfront.lua
   virtual_hosts:
   - domains:
@@ -369,6 +372,11 @@ resources:
                 header:
                   key: pentad-wanted-lane
                   value: '%REQ(x-pentad-lane)%'
+            - append:
+                append_action: OVERWRITE_IF_EXISTS_OR_ADD
+                header:
+                  key: pentad-wanted-mark
+                  value: '%REQ(x-pentad-load-test)%'
             - remove_on_match:
                 key_matcher:
                   prefix: x-pentad-

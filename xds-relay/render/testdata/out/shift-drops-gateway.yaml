@@ -393,6 +393,9 @@ resources:
           local override_headers = {"x-http-method-override", "x-http-method", "x-method-override", "x-original-url", "x-rewrite-url"}
           local reads = {
           }
+          local mark = {header = "x-pentad-load-test", wanted = "pentad-wanted-mark", prefix = "pentad-lt-", length = 42}
+          local credentials = {
+          }
           -- gatewayfront.lua
   virtual_hosts:
   - domains:
