@@ -68,6 +68,8 @@ var walls = []wall{
 	{"internal/audit", nil},
 	{"internal/audit/remote", []string{"internal/audit", "client", "crds", "process/backoff"}},
 	{"internal/logring", nil},
+	{"internal/loadtest", []string{"client", "crds", "internal/interpret", "internal/mark", "process", "unitization/route"}},
+	{"internal/loadtest/report", []string{"crds"}},
 	{"internal/signon", []string{"process"}},
 	{"internal/timeline", nil},
 	{"internal/recoveryreport", []string{"internal/timeline", "crds", "unitization/recovery", "unitization/switchover"}},
@@ -131,6 +133,8 @@ var heavy = map[string][]string{
 	"github.com/go-zookeeper/zk":              {"agents/zookeeper"},
 	"github.com/go-sql-driver/mysql":          {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
 	"github.com/jackc/pgx":                    {"unitization/fence/postgres", "unitization/fence/patroni", "e2e-multicluster/stores", "dev"},
+	"github.com/tsenart/vegeta":               {"internal/loadtest/send"},
+	"github.com/valyala/fasthttp":             {"internal/loadtest/send"},
 	"github.com/chromedp":                     {"e2e-multicluster/browser"},
 	"github.com/zitadel/oidc":                 {"internal/signon/signontest"},
 	module + "internal/signon/signontest":     {}, // only for tests
@@ -154,6 +158,9 @@ var pure = map[string][]string{
 	"dev/drill/oracle":   {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc"},
 	"unitization/route":  {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "time"},
 	"unitization/switchover": {
+		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
+	},
+	"internal/loadtest/report": {
 		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
 	},
 	"federation/application": {

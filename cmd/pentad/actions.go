@@ -17,7 +17,7 @@ import (
 )
 
 // withActions adds `NOUN ACTION NAME` for each action in the description of a kind, unless the groups have that command already. The
-// noun is the kind's singular or one of its short names. New nouns get a group of their own.
+// noun is the kind's singular, also with hyphens, or one of its short names. New nouns get a group of their own.
 func withActions(groups ...cli.Group) []cli.Group {
 	var nouns, added []*cobra.Command
 	for _, g := range groups {
@@ -28,7 +28,7 @@ func withActions(groups ...cli.Group) []cli.Group {
 		if len(actions) == 0 || kind == v1alpha1.KindRecoveryPlan || kind == v1alpha1.KindEstate { // see `recovery arm` and `break-glass`
 			continue
 		}
-		noun := commandNamed(nouns, append([]string{names.Singular}, names.Short...)...)
+		noun := commandNamed(nouns, append([]string{names.Singular, strings.ReplaceAll(names.Words(), " ", "-")}, names.Short...)...)
 		if noun == nil {
 			noun = &cobra.Command{Use: names.Singular, Short: "Decide about a " + names.Words(), Args: cli.ExactArgs()}
 			added = append(added, noun)

@@ -33,8 +33,8 @@ func Key(all []v1alpha1.Unitization, name, key string) (explanations []route.Exp
 	return explanations, nil
 }
 
-// explain compiles the rules and the map of a Unitization, and looks up the key.
-func explain(u *v1alpha1.Unitization, key string) (route.Explanation, error) {
+// Rules returns the rules for the keys of a Unitization.
+func Rules(u *v1alpha1.Unitization) route.Rules {
 	rules := route.Rules{Unitization: u.Name, Shards: int(u.Spec.Shards), Overrides: map[string]int{}}
 	if r := u.Spec.ReservedKeys; r != nil {
 		rules.Reserved = route.Reserved{Prefix: r.Prefix, Length: int(r.Length)}
@@ -48,6 +48,12 @@ func explain(u *v1alpha1.Unitization, key string) (route.Explanation, error) {
 	for _, o := range u.Spec.Overrides {
 		rules.Overrides[o.Key] = int(o.Shard)
 	}
+	return rules
+}
+
+// explain compiles the rules and the map of a Unitization, and looks up the key.
+func explain(u *v1alpha1.Unitization, key string) (route.Explanation, error) {
+	rules := Rules(u)
 	table, err := route.CompileTable(rules)
 	if err != nil {
 		return route.Explanation{}, err
