@@ -7,7 +7,7 @@ import (
 )
 
 // listenerOf returns the name of a store's listener. A supervisor may pass a socket with that name.
-func listenerOf(store primary.Store) string { return "store-" + store.Name }
+func listenerOf(store primary.Store) string { return "store-" + store.Label() }
 
 func (s *Sidecar) openForwarders() {
 	metrics := primary.NewMetrics(s.metrics)

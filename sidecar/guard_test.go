@@ -132,8 +132,8 @@ func TestAWriteEndsEarlyOnlyIfItsHandlerIsDone(t *testing.T) {
 
 func TestOnlyAValidReportOnTheLastAnswerReleasesShards(t *testing.T) {
 	j := &jobs{guard: owner(t), sessions: map[string]*session{}}
-	earlier, _ := j.renew("a")
-	last, _ := j.renew("a")
+	earlier, _ := j.renew("a", false)
+	last, _ := j.renew("a", false)
 	for _, c := range []struct {
 		session, answer, stopped, want string
 	}{
@@ -153,7 +153,7 @@ func TestOnlyAValidReportOnTheLastAnswerReleasesShards(t *testing.T) {
 		}
 	}
 	for i := 1; i <= maxSessions; i++ {
-		if _, err := j.renew(fmt.Sprint(i)); (err != nil) != (i == maxSessions) {
+		if _, err := j.renew(fmt.Sprint(i), false); (err != nil) != (i == maxSessions) {
 			t.Errorf("session %d: %v", i+1, err)
 		}
 	}

@@ -87,7 +87,7 @@ func (in *inbound) serve(stream discovery.AggregatedDiscoveryService_StreamAggre
 	for version := 1; ; version++ {
 		reads, bound, changed := in.guard.Reads()
 		if bound || !wait {
-			if err := sendRoutes(stream, name, reads, strconv.Itoa(version)); err != nil {
+			if err := in.sendRoutes(stream, name, reads, strconv.Itoa(version)); err != nil {
 				return err
 			}
 		}
@@ -99,8 +99,8 @@ func (in *inbound) serve(stream discovery.AggregatedDiscoveryService_StreamAggre
 	}
 }
 
-func sendRoutes(stream discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer, name string, reads []string, version string) error {
-	routes, err := render.Inbound(name, reads)
+func (in *inbound) sendRoutes(stream discovery.AggregatedDiscoveryService_StreamAggregatedResourcesServer, name string, reads []string, version string) error {
+	routes, err := render.InboundWithKeys(name, reads, in.guard.Keys())
 	if err != nil {
 		return err
 	}

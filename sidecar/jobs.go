@@ -32,7 +32,7 @@ const (
 
 var sessionForm = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
-// jobs serves /v1/owned.
+// jobs serves /v1/owned and /v1/check.
 type jobs struct {
 	guard *guard.Guard
 
@@ -60,6 +60,7 @@ func (j *jobs) run(ctx context.Context, socket net.Listener, check func(net.Conn
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/owned", withSession(j.grant))
 	mux.HandleFunc("POST /v1/owned", withSession(j.release))
+	mux.HandleFunc("POST /v1/check", j.checkMessage)
 	server := &http.Server{Handler: mux, MaxHeaderBytes: 8 << 10, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second}
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(netutil.LimitListener(checkedListener{socket, check}, maxConnections)) }()
@@ -110,8 +111,8 @@ func withSession(handle func(w http.ResponseWriter, r *http.Request, name string
 	}
 }
 
-func (j *jobs) grant(w http.ResponseWriter, _ *http.Request, name string) {
-	answer, err := j.renew(name)
+func (j *jobs) grant(w http.ResponseWriter, r *http.Request, name string) {
+	answer, err := j.renew(name, r.URL.Query().Get("checksMarks") == "true")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusTooManyRequests)
 		return
@@ -121,7 +122,7 @@ func (j *jobs) grant(w http.ResponseWriter, _ *http.Request, name string) {
 	_ = json.NewEncoder(w).Encode(answer) // without an answer, the job stops when its time ends
 }
 
-func (j *jobs) renew(name string) (owned, error) {
+func (j *jobs) renew(name string, checksMarks bool) (owned, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s := j.sessions[name]
@@ -132,7 +133,7 @@ func (j *jobs) renew(name string) (owned, error) {
 		s = &session{lease: j.guard.NewLease()}
 		j.sessions[name] = s
 	}
-	s.answer = rand.Text()
+	s.answer, s.lease.ChecksMarks = rand.Text(), checksMarks
 	shards, stop, holds := s.lease.Renew()
 	return owned{Answer: s.answer, Shards: shards, HoldsMs: holds.Milliseconds(), Stop: stop}, nil
 }
@@ -161,13 +162,8 @@ func parseReport(body io.Reader) (answer string, stopped map[int]bool, _ error) 
 		// As an int, null would be shard 0.
 		Stopped []json.RawMessage `json:"stopped"`
 	}
-	decoder := json.NewDecoder(body)
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&report); err != nil {
+	if err := decodeObject(body, &report); err != nil {
 		return "", nil, err
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return "", nil, errors.New("there is text after the object")
 	}
 	if report.Answer == "" {
 		return "", nil, errors.New("answer: is required")
@@ -181,6 +177,19 @@ func parseReport(body io.Reader) (answer string, stopped map[int]bool, _ error) 
 		stopped[shard] = true
 	}
 	return report.Answer, stopped, nil
+}
+
+// decodeObject reads exactly one JSON object without unknown fields.
+func decodeObject(body io.Reader, object any) error {
+	decoder := json.NewDecoder(body)
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(object); err != nil {
+		return err
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("there is text after the object")
+	}
+	return nil
 }
 
 func (j *jobs) names() []string {

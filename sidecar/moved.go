@@ -22,16 +22,22 @@ func forStream(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, render.MetadataStream)) > 0
 }
 
-// followRead lets a reading stream pass, and returns when it has ended.
+// followRead decides on a read that streams or has a mark, and returns when it has ended.
 func (w *writes) followRead(call extproc.ExternalProcessor_ProcessServer) error {
 	first, err := call.Recv()
 	if err != nil || first.GetRequestHeaders() == nil {
 		return err
 	}
-	if err := call.Send(passRequest(nil)); err != nil {
+	request := headersOf(first.GetRequestHeaders().GetHeaders())
+	if d := w.guard.AdmitRead(requestOf(call.Context(), request)); d.Reason != "" {
+		return call.Send(refuse(d.Refusal(), string(d.Reason), isGRPC(request), http.Header{}))
+	}
+	pass := passRequest(nil)
+	pass.DynamicMetadata = w.admitted
+	if err := call.Send(pass); err != nil {
 		return err
 	}
-	_, _ = followed{call, w.guard, headersOf(first.GetRequestHeaders().GetHeaders())}.Recv()
+	_, _ = followed{call, w.guard, request}.Recv()
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/shed"
 )
 
@@ -68,14 +69,15 @@ func (s *shedder) Process(call extproc.ExternalProcessor_ProcessServer) error {
 		return nil // Envoy has refused the request by itself, and only shows its response
 	}
 	request := headersOf(first.GetRequestHeaders().GetHeaders())
-	ticket, importance, err := s.limiter.AcquireHTTP(call.Context(), request.Get(":method"), request.Get(":path"), request)
+	ctx := loadtest.WithMark(call.Context(), markOf(call.Context()))
+	ticket, importance, err := s.limiter.AcquireHTTP(ctx, request.Get(":method"), request.Get(":path"), request)
 	if r, ok := errors.AsType[*shed.Refusal](err); ok {
 		return call.Send(refuseOverload(r, isGRPC(request)))
 	} else if err != nil {
 		return err
 	}
 	// The application copies the header to its own calls.
-	err = call.Send(passRequest(http.Header{shed.HeaderImportance: {importance.String()}}))
+	err = call.Send(passRequest(http.Header{shed.HeaderImportance: {min(importance, shed.LeastImportant).String()}}))
 	if ticket == nil {
 		return err
 	}

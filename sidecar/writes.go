@@ -54,7 +54,7 @@ func (w *writes) Process(call extproc.ExternalProcessor_ProcessServer) error {
 	request := headersOf(first.GetRequestHeaders().GetHeaders())
 	// The clock is read first, so that no pause can move the deadline past the end of the permit.
 	deadline := time.Now().Add(w.limit)
-	d := w.guard.Admit(request.Values(guard.HeaderShard), w.limit)
+	d := w.guard.AdmitWrite(requestOf(call.Context(), request), w.limit)
 	if r := d.Refusal(); r != nil {
 		return call.Send(refuse(r, string(r.Reason), isGRPC(request), http.Header{}))
 	}

@@ -34,6 +34,7 @@ type permits struct {
 	// for one value.
 	granted  chan struct{}
 	rendered <-chan struct{}
+	pipeline *pipeline
 }
 
 // Open implements permit.Grantor.
@@ -45,7 +46,7 @@ func (p *permits) Open(ctx context.Context, open *permitpb.Open) (permit.Lease, 
 	if err != nil {
 		return nil, err
 	}
-	return guardLease{lease, p, open}, nil
+	return guardLease{reservingLease{lease, p.pipeline}, p, open}, nil
 }
 
 // Granted implements permit.Holder.
@@ -86,7 +87,7 @@ func (p *permits) report(ctx context.Context) error {
 }
 
 func (r *Relay) openPermits(metrics process.Metrics) (err error) {
-	p := &permits{granted: make(chan struct{}, 1), rendered: r.pipeline.later}
+	p := &permits{granted: make(chan struct{}, 1), rendered: r.pipeline.later, pipeline: r.pipeline}
 	clock := permit.SystemClock()
 	if p.hop, err = permit.NewHop(permit.HopConfig{
 		Holder: permitpb.Holder_HOLDER_RELAY, Center: r.config.Center, Clock: clock, Rendered: r.pipeline.rendered, Log: r.log,

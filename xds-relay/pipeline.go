@@ -21,6 +21,8 @@ type pipeline struct {
 	catalog *discovery.Reader
 	classes []class // the default first
 	log     *slog.Logger
+	// feeds contains the intent. With nil, guards learn of no load test.
+	feeds *feed.Set
 
 	mu sync.Mutex // guards the fields below, which the status page reads, too
 	// renditions contains the resources of the default view, and then of the others that data planes have needed.
@@ -30,6 +32,8 @@ type pipeline struct {
 	version   uint64
 	news      chan struct{}
 
+	// latest is published, for permits, which must not wait for mu.
+	latest atomic.Pointer[permitpb.RulesResponse]
 	// shown is the revision of the intent in the resources. later, which has room for one value, gets one when it changes.
 	shown atomic.Uint64
 	later chan struct{}
@@ -61,10 +65,11 @@ func (p *pipeline) update(u discovery.Update) error {
 	if u.First {
 		p.log.Info("the resources are complete, serving them", "services", len(u.Catalog.Names()))
 	}
-	if p.shown.Swap(u.Revision) != u.Revision {
+	newIntent := p.shown.Swap(u.Revision) != u.Revision
+	if newIntent {
 		poke(p.later)
 	}
-	p.publish(u.Catalog)
+	p.publish(u.Catalog, newIntent)
 	return nil
 }
 
@@ -89,17 +94,20 @@ func (p *pipeline) rules() (*permitpb.RulesResponse, <-chan struct{}) {
 }
 
 // publish publishes the routing rules if they have changed.
-func (p *pipeline) publish(c *catalog.Catalog) {
+func (p *pipeline) publish(c *catalog.Catalog, newIntent bool) {
 	version := c.RulesVersion()
-	if p.published != nil && version == p.version {
+	if p.published != nil && version == p.version && (!newIntent || c.Marking() == nil) { // the version ignores Stores
 		return
 	}
 	p.version = version
-	now := rulesOf(c.Rules())
+	declared := c.Rules()
+	now := rulesOf(declared)
+	p.addLoadTest(now, declared, c.Marking())
 	if p.published != nil && proto.Equal(now, p.published) {
 		return
 	}
 	p.published = now
+	p.latest.Store(now)
 	close(p.news)
 	p.news = make(chan struct{})
 }
@@ -118,6 +126,9 @@ func rulesOf(declared []catalog.Rules) *permitpb.RulesResponse {
 			case v1alpha1.KeyCRC32:
 				r.Function = permitpb.KeyFunction_KEY_FUNCTION_CRC32
 			}
+		}
+		if reserved := d.Spec.ReservedKeys; reserved != nil {
+			r.ReservedPrefix, r.ReservedLength = reserved.Prefix, uint32(reserved.Length)
 		}
 		for _, o := range d.Spec.Overrides {
 			if r.Overrides == nil {

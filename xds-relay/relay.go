@@ -105,6 +105,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if r.pipeline, err = newPipeline(reader, served, r.log); err != nil {
 		return nil, err
 	}
+	r.pipeline.feeds = r.upstream.Set()
 	r.cache, err = upstreams.New(upstreams.Config{
 		Servers: config.Upstreams, Dir: filepath.Join(config.DataDir, "upstreams"), Place: config.Place, Identity: r.identity, Log: r.log,
 	})

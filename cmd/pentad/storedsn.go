@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -31,6 +32,7 @@ type dsnOptions struct{ format, database, user string }
 
 func newStoreDSNCommand() *cobra.Command {
 	var options dsnOptions
+	var shadow bool
 	cmd := &cobra.Command{
 		Use:   "dsn NAME",
 		Short: "Print a connection string that finds the primary of a store",
@@ -51,8 +53,12 @@ primary. See docs/guides/connect/stores/applications.md.`,
 	cmd.Flags().StringVar(&options.format, "format", "", "libpq, jdbc or hosts (default: it depends on the store's driver)")
 	cmd.Flags().StringVar(&options.database, "database", "", "the `name` of a database to put into the string")
 	cmd.Flags().StringVar(&options.user, "user", "", "the `name` of a user to put into the string")
+	cmd.Flags().BoolVar(&shadow, "shadow", false, "print the string of the store's shadow, which takes the writes of load tests")
 	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (storeDSN, error) {
 		store, err := c.Stores().Get(cmd.Context(), args[0], metav1.GetOptions{})
+		if err == nil && shadow {
+			err = options.useShadow(store)
+		}
 		if err != nil {
 			return storeDSN{}, err
 		}
@@ -78,6 +84,23 @@ func (o dsnOptions) validate() error {
 		if flag[1] != "" && !dsnName.MatchString(flag[1]) {
 			return process.Usagef("%s: %q must be 1 to 63 letters, digits, dots, hyphens and underscores: give other names to the client directly", flag[0], flag[1])
 		}
+	}
+	return nil
+}
+
+// useShadow changes the options and the store, so that they describe the store's shadow.
+func (o *dsnOptions) useShadow(store *v1alpha1.Store) error {
+	shadow := store.Spec.Shadow
+	if shadow == nil {
+		return process.Usagef("--shadow: store %s declares no shadow: set its spec.shadow", store.Name)
+	}
+	if o.format != dsnHosts && store.Spec.Driver() != v1alpha1.DriverQuorum {
+		o.database = cmp.Or(shadow.Database, o.database)
+	} else if shadow.Address == "" {
+		return process.Usagef("--shadow: the format hosts would lead to the real data of store %s: use another format, or set spec.shadow.address", store.Name)
+	}
+	if _, database := store.Spec.Members[0].Driver(); database != nil && shadow.Address != "" {
+		store.Spec.Members, store.Spec.ElasticMember, database.Address = store.Spec.Members[:1], nil, shadow.Address
 	}
 	return nil
 }

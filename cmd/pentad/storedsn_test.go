@@ -71,3 +71,29 @@ func TestConnectionStringsTakeNoOptionsFromNames(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTheConnectionStringOfAShadowNeverLeadsToRealData(t *testing.T) {
+	for _, c := range []struct {
+		driver string
+		shadow *v1alpha1.StoreShadow
+		want   string
+	}{
+		{"postgres", &v1alpha1.StoreShadow{Database: "shop_shadow"}, "postgresql://db.example.com:2,[2001:db8::1]:1/shop_shadow?"},
+		{"mysql", &v1alpha1.StoreShadow{Address: "shadow.example.com:3"}, "jdbc:mariadb:sequential://shadow.example.com:3/shop?"},
+		{"quorum", &v1alpha1.StoreShadow{Database: "shop_shadow"}, "--shadow: the format hosts would lead to the real data"},
+		{"postgres", nil, "--shadow: store orders declares no shadow"},
+	} {
+		store, options, got := storeWithDriver(c.driver), dsnOptions{database: "shop"}, ""
+		store.Spec.Shadow = c.shadow
+		err := options.useShadow(store)
+		if err == nil {
+			got, err = options.connectionString(store)
+		}
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s, %+v: got %s, want %s", c.driver, c.shadow, got, c.want)
+		}
+	}
+}

@@ -102,6 +102,7 @@ func (s *shop) checkRequests() {
 		{seven, "/orders", "x-user-id: ", "cookie: a=" + strings.Repeat(" ", 50_000) + "b", "cookie: uid=1070"},
 		{seven, "/orders?a=b&%75id=%31070"},
 		{seven, "/orders/users/1070/cart"},
+		{"200 1070", "/orders/key", "cookie: uid=1070"},
 		{seven, "//orders/Users/999/../%31070"},
 		{seven, "/orders/users/me", "cookie: uid=1070"},
 		{seven, "/orders", bearer(`{"iss":"login","aud":"shop","sub":"1070"}`)},

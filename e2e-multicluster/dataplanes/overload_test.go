@@ -45,12 +45,16 @@ type limitedApp struct {
 	release chan struct{}
 	// exhausted counts the requests for which the application itself has no resources.
 	exhausted atomic.Int64
+	// Each request for /orders/work takes a place in workers for 20 ms.
+	workers chan struct{}
+	// jobs is the sidecar's socket for jobs.
+	jobs string
 }
 
 const limitedWriteLimit = 1500 * time.Millisecond
 
 func TestASidecarShedsOverloadBesideEnvoy(t *testing.T) {
-	a := startLimitedApp(t)
+	a := startLimitedApp(t, (*limitedApp).declare)
 	conn, err := grpc.NewClient(a.egress, grpc.WithAuthority("stock"), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	a.must(err)
 	defer conn.Close()
@@ -140,12 +144,16 @@ func (a *limitedApp) stats() shed.Stats {
 
 // send returns the status of the response, followed by the reason of a refusal or else by the body.
 func (a *limitedApp) send(address, line, importance string) string {
+	return a.sendWith(address, line, "shop", http.Header{shed.HeaderImportance: {importance}, "x-pentad-shard": {"0"}})
+}
+
+func (a *limitedApp) sendWith(address, line, host string, header http.Header) string {
 	method, path, _ := strings.Cut(line, " ")
 	request, err := http.NewRequestWithContext(a.ctx, method, "http://"+address+path, nil)
 	if err != nil {
 		return err.Error()
 	}
-	request.Host, request.Header = "shop", http.Header{shed.HeaderImportance: {importance}, "x-pentad-shard": {"0"}}
+	request.Host, request.Header = host, header
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err.Error()
@@ -173,6 +181,10 @@ func (a *limitedApp) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case <-a.release:
 		case <-r.Context().Done():
 		}
+	case "/orders/work":
+		a.workers <- struct{}{}
+		time.Sleep(20 * time.Millisecond)
+		<-a.workers
 	case "/exhausted":
 		a.exhausted.Add(1)
 		w.WriteHeader(http.StatusTooManyRequests)
@@ -187,9 +199,10 @@ func (a *limitedApp) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func startLimitedApp(t *testing.T) *limitedApp {
+func startLimitedApp(t *testing.T, declare func(*limitedApp)) *limitedApp {
 	free := freeAddresses(t, 8)
 	a := &limitedApp{estate: startEstate(t), guarded: free[0], unguarded: free[1], egress: free[2], admin: free[3], release: make(chan struct{})}
+	a.workers = make(chan struct{}, 4)
 	private := free[4]
 	listener, err := net.Listen("tcp", private)
 	a.must(err)
@@ -199,7 +212,7 @@ func startLimitedApp(t *testing.T) *limitedApp {
 	a.calling.Go(func() { _ = server.Serve(listener) })
 	context.AfterFunc(a.ctx, func() { _ = server.Close() })
 
-	a.declare()
+	declare(a)
 	socket := a.startSidecar()
 	startEnvoy(t, "guarded", free[5], free[6], "delta", a.printBootstrap("envoy", "guarded", "--sidecar", socket,
 		"--listen", free[5], "--admin", free[6], "--inbound", a.guarded+"="+private, "--shed"))
@@ -239,9 +252,10 @@ func (a *limitedApp) startSidecar() (socket string) {
 	folder, err := os.MkdirTemp("", "shed") // a socket needs a short path
 	a.must(err)
 	a.Cleanup(func() { _ = os.RemoveAll(folder) })
+	a.jobs = folder + "/jobs"
 	config, err := yaml.Marshal(object{
 		"relays": a.site.Relays(center), "dataDir": folder + "/data", "certificates": a.issueWorkload("cell/rz01." + center),
-		"listen": object{"socket": folder + "/socket", "admin": a.admin},
+		"listen": object{"socket": folder + "/socket", "jobs": a.jobs, "admin": a.admin},
 		"guard":  object{"service": "orders", "writeLimit": limitedWriteLimit.String()},
 		"shed":   object{"initialLimit": 2, "exempt": []string{"GET /events/*"}},
 	})

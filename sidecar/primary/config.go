@@ -19,6 +19,8 @@ const (
 
 	defaultWait, maxWait               = 10 * time.Second, 5 * time.Minute
 	defaultConnections, maxConnections = 1000, 10_000
+	// shadowConnections is low, because a shadow at the primary shares that server's limit with real users.
+	shadowConnections = 20
 )
 
 // Store is an entry of the field stores in a sidecar's configuration.
@@ -29,8 +31,25 @@ type Store struct {
 	Listen string `json:"listen"`
 	// Wait is how long a new connection waits for a primary. The default is 10s.
 	Wait metav1.Duration `json:"wait,omitzero"`
-	// MaxConnections limits the connections, including those that wait. The default is 1000.
+	// MaxConnections limits the connections, including those that wait. The default is 1000, and 20 for a shadow.
 	MaxConnections int `json:"maxConnections,omitempty"`
+	// Shadow makes Listen lead to the server with the Store's shadow, for load tests.
+	Shadow bool `json:"shadow,omitempty"`
+}
+
+// Label names the entry in logs, metrics and files.
+func (s Store) Label() string {
+	if s.Shadow {
+		return s.Name + ".shadow"
+	}
+	return s.Name
+}
+
+func (s Store) defaultConnections() int {
+	if s.Shadow {
+		return shadowConnections
+	}
+	return defaultConnections
 }
 
 // Validate returns an error for each wrong field of the list stores.
@@ -46,7 +65,7 @@ func Validate(stores []Store) error {
 		}
 		if problems := validation.IsDNS1123Label(s.Name); len(problems) > 0 {
 			wrong("name: %q must be the name of a Store: %s", s.Name, strings.Join(problems, "; "))
-		} else if names[s.Name] {
+		} else if names[s.Label()] {
 			wrong("name: %q is there twice", s.Name)
 		}
 		at, err := netip.ParseAddrPort(s.Listen)
@@ -55,12 +74,12 @@ func Validate(stores []Store) error {
 		} else if addresses[at] {
 			wrong("listen: %q is there twice: each store needs its own address", s.Listen)
 		}
-		names[s.Name], addresses[at] = true, true
+		names[s.Label()], addresses[at] = true, true
 		if s.Wait.Duration < 0 || s.Wait.Duration > maxWait {
 			wrong("wait: %s must be above 0s and at most %s, or be left out for %s", s.Wait.Duration, maxWait, defaultWait)
 		}
 		if s.MaxConnections < 0 || s.MaxConnections > maxConnections {
-			wrong("maxConnections: %d must be 1 to %d, or be left out for %d", s.MaxConnections, maxConnections, defaultConnections)
+			wrong("maxConnections: %d must be 1 to %d, or be left out for %d", s.MaxConnections, maxConnections, s.defaultConnections())
 		}
 	}
 	return errors.Join(errs...)

@@ -38,6 +38,7 @@ type estate struct {
 	relay     *grpc.Server
 	a, b      *site
 	cfg       Config
+	shadow    *v1alpha1.StoreShadow
 }
 
 func newEstate(t testing.TB) *estate {
@@ -106,7 +107,7 @@ func (e *estate) issue(role identity.Role, name string) *identity.Source {
 
 // declare writes the Store into the relay's intent.
 func (e *estate) declare(sites ...*site) {
-	var store v1alpha1.Store
+	store := v1alpha1.Store{Spec: v1alpha1.StoreSpec{Shadow: e.shadow}}
 	for _, s := range sites {
 		store.Spec.Members = append(store.Spec.Members, v1alpha1.StoreMember{Center: s.Name, MySQL: &v1alpha1.DatabaseDriver{Address: s.Address, Keeper: s.member.Keeper}})
 	}

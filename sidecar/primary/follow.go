@@ -53,7 +53,7 @@ func (f *Forwarder) follow(ctx context.Context) {
 			return
 		case <-time.After(pause):
 		}
-		uid, now, err := f.ask(ctx, &newest)
+		answer, now, err := f.ask(ctx, &newest)
 		if pause = f.askEvery; err != nil {
 			if len(members) == 0 {
 				pause = min(pause, askAgain)
@@ -70,7 +70,7 @@ func (f *Forwarder) follow(ctx context.Context) {
 			}
 		}
 		f.update(func() {
-			f.choice, f.unknown = f.choice.withMembers(uid, now), nil
+			f.choice, f.shadow, f.unknown = f.choice.withMembers(answer.GetUid(), now), answer.GetShadow(), nil
 			for _, m := range gone {
 				delete(f.roles, m.Name)
 				delete(f.silent, m.Name)
@@ -90,25 +90,25 @@ func (f *Forwarder) keepMembers(ctx context.Context, err error) {
 }
 
 // ask gets the members from the relay. It refuses an answer from an intent that is older than newest, and otherwise updates newest.
-func (f *Forwarder) ask(ctx context.Context, newest *feed.Position) (uid string, members []member, err error) {
+func (f *Forwarder) ask(ctx context.Context, newest *feed.Position) (_ *memberspb.GetResponse, members []member, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	answer, err := memberspb.NewMembersClient(f.cfg.Relay()).Get(ctx, &memberspb.GetRequest{Store: f.cfg.Store.Name})
 	if err != nil {
-		return "", nil, errors.New(status.Convert(err).Message())
+		return nil, nil, errors.New(status.Convert(err).Message())
 	}
 	position := feed.Position{Incarnation: answer.GetIncarnation(), Seq: answer.GetRevision()}
 	if position.Before(*newest) {
-		return "", nil, errors.New("the relay has an older intent than the relay that answered before")
+		return nil, nil, errors.New("the relay has an older intent than the relay that answered before")
 	}
 	for _, m := range answer.GetMembers() {
 		members = append(members, member{Name: m.GetName(), Address: m.GetAddress(), Keeper: m.GetKeeper()})
 	}
 	if err := checkMembers(members); err != nil {
-		return "", nil, fmt.Errorf("the relay's answer: %w", err)
+		return nil, nil, fmt.Errorf("the relay's answer: %w", err)
 	}
 	*newest = position
-	return answer.GetUid(), members, nil
+	return answer, members, nil
 }
 
 func checkMembers(members []member) error {

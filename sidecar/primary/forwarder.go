@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/link"
+	"pentad.dev/pentad/xds-relay/members/memberspb"
 )
 
 // Config configures a Forwarder. All fields are required.
@@ -55,6 +56,8 @@ type Forwarder struct {
 	// unknown says why the relay's last answer had no members.
 	unknown error
 	route   *route
+	// shadow is nil unless the relay's last answer had one.
+	shadow *memberspb.Shadow
 }
 
 // route says where connections go. When that changes, its context ends, and a new route replaces it.
@@ -73,9 +76,9 @@ func newRoute(to member) *route {
 // New returns a Forwarder that begins with the members on disk.
 func New(cfg Config) *Forwarder {
 	cfg.Store.Wait.Duration = cmp.Or(cfg.Store.Wait.Duration, defaultWait)
-	cfg.Store.MaxConnections = cmp.Or(cfg.Store.MaxConnections, defaultConnections)
+	cfg.Store.MaxConnections = cmp.Or(cfg.Store.MaxConnections, cfg.Store.defaultConnections())
 	f := &Forwarder{
-		cfg: cfg, log: cfg.Log.With("store", cfg.Store.Name), metrics: cfg.Metrics.of(cfg.Store.Name), askEvery: askEvery, unsaved: make(chan struct{}, 1),
+		cfg: cfg, log: cfg.Log.With("store", cfg.Store.Label()), metrics: cfg.Metrics.of(cfg.Store.Label()), askEvery: askEvery, unsaved: make(chan struct{}, 1),
 		roles: map[string]link.Role{}, silent: map[string]error{}, unknown: errors.New("no relay has answered yet"), route: newRoute(member{}),
 	}
 	var err error
@@ -86,7 +89,7 @@ func New(cfg Config) *Forwarder {
 }
 
 func (f *Forwarder) path() string {
-	return filepath.Join(f.cfg.Folder, "store-"+f.cfg.Store.Name+".json")
+	return filepath.Join(f.cfg.Folder, "store-"+f.cfg.Store.Label()+".json")
 }
 
 func load(path string) (c choice, err error) {
@@ -154,6 +157,11 @@ func (f *Forwarder) update(change func()) {
 	if to != f.route.to && len(f.roles)+len(f.silent) < len(f.choice.Members) {
 		to = member{}
 	}
+	if f.cfg.Store.Shadow && f.shadow == nil {
+		to = member{}
+	} else if f.cfg.Store.Shadow && f.shadow.GetAddress() != "" {
+		to = member{Name: "shadow", Address: f.shadow.GetAddress()}
+	}
 	if to == f.route.to {
 		return
 	}
@@ -178,7 +186,7 @@ func (f *Forwarder) currentRoute() *route {
 func (f *Forwarder) Ready() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.choice.Members) == 0 {
+	if len(f.choice.Members) == 0 && !f.cfg.Store.Shadow { // real users need no shadow
 		return fmt.Errorf("the members of store %s are not known: %w", f.cfg.Store.Name, f.unknown)
 	}
 	return nil
@@ -212,9 +220,11 @@ type MemberStatus struct {
 func (f *Forwarder) Status() Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s := Status{Name: f.cfg.Store.Name, Listen: f.cfg.Store.Listen, Primary: f.route.to.Name, Token: f.choice.Token, Connections: f.connections.Load()}
+	s := Status{Name: f.cfg.Store.Label(), Listen: f.cfg.Store.Listen, Primary: f.route.to.Name, Token: f.choice.Token, Connections: f.connections.Load()}
 	if f.unknown != nil {
 		s.Problem = f.unknown.Error()
+	} else if f.cfg.Store.Shadow && f.shadow == nil {
+		s.Problem = "the Store declares no shadow: set its spec.shadow"
 	}
 	for _, m := range f.choice.Members {
 		role, answers := f.roles[m.Name]

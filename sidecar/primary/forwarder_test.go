@@ -186,3 +186,28 @@ func BenchmarkRoundTrip(b *testing.B) {
 	b.ReportMetric(float64(took[1].Microseconds())/float64(b.N), "µs/forwarded")
 	b.ReportMetric(float64(took[1])/float64(took[0]), "x-direct")
 }
+
+func TestThePortOfAShadowLeadsOnlyToTheDeclaredServer(t *testing.T) {
+	e := newEstate(t)
+	e.cfg.Store.Shadow = true
+	e.must(Validate([]Store{e.cfg.Store, {Name: "orders", Listen: "127.0.0.1:1"}}))
+	f, _ := e.forwarder()
+	declare := func(shadow *v1alpha1.StoreShadow) {
+		e.shadow = shadow
+		e.declare(e.a, e.b)
+	}
+	c := e.connect()
+	e.eventually("the status names the cause", func() bool { return strings.Contains(f.Status().Problem, "spec.shadow") })
+	e.must(f.Ready())
+	declare(&v1alpha1.StoreShadow{Address: e.newSite("own").Address})
+	c.gets("own").works()
+	declare(&v1alpha1.StoreShadow{Database: "orders_shadow"})
+	c.gets("")
+	c = e.connect().gets("a")
+	e.a.set(closed(2))
+	e.b.set(open(2))
+	c.gets("")
+	c = e.connect().gets("b")
+	declare(nil)
+	c.gets("")
+}

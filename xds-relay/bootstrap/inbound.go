@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
+	"pentad.dev/pentad/internal/mark"
 	"pentad.dev/pentad/xds-relay/internal/headers"
 )
 
@@ -180,7 +181,7 @@ func (in inbound) unguarded(limit []tree) tree {
 // shedFilter returns the filter that lets each request wait for the sidecar's limit. Without a sidecar, requests pass.
 func shedFilter() tree {
 	var shown []tree
-	for _, name := range []string{":method", ":path", "content-type", "upgrade", "x-pentad-importance"} {
+	for _, name := range []string{":method", ":path", "content-type", "upgrade", "x-pentad-importance", mark.Header} {
 		shown = append(shown, tree{"exact": name})
 	}
 	return extension("pentad.shed", "filters.http.ext_proc.v3.ExternalProcessor", tree{

@@ -50,6 +50,9 @@ func (s *server) Get(ctx context.Context, r *memberspb.GetRequest) (*memberspb.G
 		return nil, status.Errorf(codes.Internal, "the relay can't read the Store %s: %v", record.Key, err)
 	}
 	answer := &memberspb.GetResponse{Uid: string(store.UID), Incarnation: position.Incarnation, Revision: position.Seq}
+	if shadow := store.Spec.Shadow; shadow != nil {
+		answer.Shadow = &memberspb.Shadow{Database: shadow.Database, Address: shadow.Address}
+	}
 	for _, member := range store.Spec.Members {
 		driver, database := member.Driver()
 		if database == nil {

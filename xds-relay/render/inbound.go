@@ -12,8 +12,17 @@ import (
 
 // Inbound returns the RouteConfiguration of an Envoy in front of a guarded application. The application's cluster has the same name.
 // The routes of reads switch off the filters of the guard, which package bootstrap puts into the listener. So reads go on without the
-// sidecar.
+// sidecar, unless they have the mark of a load test.
 func Inbound(name string, reads []string) (*anypb.Any, error) {
+	return InboundWithKeys(name, reads, route.Rules{})
+}
+
+// InboundWithKeys is Inbound with routes that also show the sharding key to the sidecar.
+func InboundWithKeys(name string, reads []string, keys route.Rules) (*anypb.Any, error) {
+	shown, err := showKeyAndMark(keys.Header)
+	if err != nil {
+		return nil, err
+	}
 	off, err := pack(&routev3.FilterConfig{Disabled: true})
 	if err != nil {
 		return nil, err
@@ -29,6 +38,9 @@ func Inbound(name string, reads []string) (*anypb.Any, error) {
 	routes := []*routev3.Route{forward(also(anyPath(), odd)), forward(also(anyPath(), matching(":path", route.OverridingTarget)))}
 	for _, header := range route.OverrideHeaders() {
 		routes = append(routes, forward(also(anyPath(), presence(header, true))))
+	}
+	if lost := lostMark(keys); lost != nil {
+		routes = append(routes, forward(lost)) // the guard refuses it
 	}
 	matches, err := httpReads(reads, ClassEnvoy)
 	if err != nil {
@@ -54,7 +66,11 @@ func Inbound(name string, reads []string) (*anypb.Any, error) {
 			if err != nil {
 				return nil, err
 			}
-			routes = append(routes, streams)
+			marked := read(match)
+			if err := checkMarks(marked); err != nil {
+				return nil, err
+			}
+			routes = append(routes, marked, streams)
 		}
 		routes = append(routes, read(match))
 	}
@@ -62,7 +78,7 @@ func Inbound(name string, reads []string) (*anypb.Any, error) {
 	// Envoy refuses CONNECT on this route. Without one, it would first wait for the end of the request.
 	connect := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_ConnectMatcher_{ConnectMatcher: &routev3.RouteMatch_ConnectMatcher{}}}
 	return pack(&routev3.RouteConfiguration{Name: name, VirtualHosts: []*routev3.VirtualHost{{
-		Name: name, Domains: []string{"*"}, Routes: append(routes, forward(anyPath()), forward(connect)),
+		Name: name, Domains: []string{"*"}, Routes: append(routes, forward(anyPath()), forward(connect)), TypedPerFilterConfig: shown,
 	}}})
 }
 

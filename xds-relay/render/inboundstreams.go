@@ -33,7 +33,12 @@ func followStreams(read *routev3.Route) (*routev3.Route, error) {
 			StringMatch: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Contains{Contains: "text/event-stream"}},
 		}})
 	}
-	return r, configure(&r.TypedPerFilterConfig, "pentad.guard", &extprocv3.ExtProcPerRoute{Override: &extprocv3.ExtProcPerRoute_Overrides{
+	return r, showRead(r)
+}
+
+// showRead makes a route show its requests to the sidecar as reads.
+func showRead(r *routev3.Route) error {
+	return configure(&r.TypedPerFilterConfig, "pentad.guard", &extprocv3.ExtProcPerRoute{Override: &extprocv3.ExtProcPerRoute_Overrides{
 		Overrides: &extprocv3.ExtProcOverrides{
 			GrpcInitialMetadata: []*corev3.HeaderValue{{Key: MetadataStream, Value: "true"}},
 			// Envoy keeps its call to the sidecar open only while it may have something more to send.
