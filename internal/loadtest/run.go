@@ -43,10 +43,11 @@ func (o Options) say(format string, args ...any) {
 // runner is the state of Run.
 type runner struct {
 	Options
-	file   *File
-	states chan *answers.LoadTest
-	sender *send.Sender // nil if another tool sends the load
-	record report.Run
+	file      *File
+	heartbeat func(context.Context) (*answers.LoadTest, error)
+	states    chan *answers.LoadTest
+	sender    *send.Sender // nil if another tool sends the load
+	record    report.Run
 }
 
 // Run creates a test, approves it, sends its load and stops it. Once the test has opened, Run returns a report however it ends, also if ctx
@@ -71,9 +72,8 @@ func Run(ctx context.Context, c *client.Client, f *File, o Options) (*report.Rep
 	defer r.stop(ctx, tests)
 	live, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	running.Go(func() {
-		end(watch(live, func(ctx context.Context) (*answers.LoadTest, error) { return tests.Heartbeat(ctx, name, credential) }, r.states))
-	})
+	r.heartbeat = func(ctx context.Context) (*answers.LoadTest, error) { return tests.Heartbeat(ctx, name, credential) }
+	running.Go(func() { end(watch(live, r.heartbeat, r.states)) })
 
 	planned, err := r.next(live)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/internal/loadtest/report"
 	"pentad.dev/pentad/internal/mark"
@@ -31,7 +32,7 @@ func (r *runner) measure(ctx context.Context, start time.Time) string {
 			err = r.collect(ctx, &w, begin.Add(hold))
 		}
 		if stopped, ok := errors.AsType[stoppedError](err); ok && stopped.Reason == string(v1alpha1.StopCheckBad) && time.Now().After(start) {
-			w.Samples, w.BadCheck = append(w.Samples, stopped.LoadTest), stopped.Message
+			w.Samples, w.BadCheck = append(w.Samples, r.settled(ctx, stopped.LoadTest)), stopped.Message
 		} else if err != nil {
 			return err.Error()
 		}
@@ -44,7 +45,7 @@ func (r *runner) measure(ctx context.Context, start time.Time) string {
 		case err != nil:
 			return err.Error()
 		case report.Enough(r.record.Steps):
-			return "the load doesn't rise after steps that aren't good"
+			return "the last step was " + string(step.Result) + ", so the load rises no further"
 		case step.Load == 0 && len(r.record.Steps) > 0:
 			return "no more marked requests came"
 		case step.Load == 0:
@@ -52,6 +53,16 @@ func (r *runner) measure(ctx context.Context, start time.Time) string {
 		}
 	}
 	return "all steps are done"
+}
+
+// settled waits for the last load reports of a stopped test. Otherwise a caller whose report came first would look like the bottleneck.
+func (r *runner) settled(ctx context.Context, last *answers.LoadTest) *answers.LoadTest {
+	r.say("a check has stopped the test; waiting for the last load reports")
+	time.Sleep(min(r.file.Steps.Hold.Duration/3, 10*time.Second))
+	if state, err := r.heartbeat(context.WithoutCancel(ctx)); err == nil {
+		return state
+	}
+	return last
 }
 
 // collect adds states to a window until a time, and replaces its figures of the generator.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -80,16 +81,16 @@ func Analyze(run Run) *Report {
 			good, later = s, run.Steps[i+1:]
 		}
 	}
-	var bad Step
+	var bad, clearest Step // load reports may show little of a step that has just begun to fail
 	failures := slices.DeleteFunc(slices.Clone(later), func(s Step) bool { return s.Result != Bad })
 	if len(failures) > 0 {
-		bad = failures[0]
+		bad, clearest = failures[0], failures[len(failures)-1]
 		r.Evidence = "no service was out of bounds for long enough"
 	}
 	confirmed := bad.Lasting || len(failures) > 1
 	if confirmed {
 		r.FailsAt = bad.Peak
-		r.Bottleneck, r.Evidence = run.bottleneck(good, bad)
+		r.Bottleneck, r.Evidence = run.bottleneck(good, clearest)
 	}
 	switch r.Limit = good.Load; {
 	case len(run.Steps) == 0:
@@ -111,7 +112,7 @@ func Analyze(run Run) *Report {
 		r.Verdict = Measured
 	}
 	for _, s := range run.Chain {
-		r.Capacities = append(r.Capacities, r.capacity(s, good.Services[s.Name], bad.Services[s.Name]))
+		r.Capacities = append(r.Capacities, r.capacity(s, good.Services[s.Name], clearest.Services[s.Name]))
 	}
 	return r
 }
@@ -139,7 +140,7 @@ func (r *Report) capacity(s Service, good, bad Point) Capacity {
 		}
 	}
 	calls := int64(each(center))
-	c.Basis = fmt.Sprintf("%s carried %.0f calls/s with %d ready", center, good.Centers[center].Carried, good.Centers[center].Ready)
+	c.Basis = fmt.Sprintf("%s carried %.0f calls/s with %d ready", center, math.Floor(good.Centers[center].Carried), good.Centers[center].Ready)
 	c.Capacity = &v1alpha1.Capacity{CallsPerInstance: calls, Measured: &v1alpha1.CapacityMeasurement{
 		LoadTest: r.Name, At: metav1.NewTime(r.At), CallsPerInstance: calls, Release: good.Release,
 	}}

@@ -153,6 +153,17 @@ func TestAShortDisturbanceIsNoLimit(t *testing.T) {
 	}
 }
 
+func TestTheBottleneckIsFoundIfTheGeneratorSawErrorsFirst(t *testing.T) {
+	r := estate{narrow: 2, limit: 510, sheds: true}.test(1.1, func(w *Window) {
+		if w.Planned > 500 {
+			w.Sent = &Sent{Quality: Quality{ErrorPercent: 3}}
+		}
+	})
+	if r.Verdict != Measured || r.FailsAt > 510 || r.Bottleneck != "stock" {
+		t.Error(r.Text())
+	}
+}
+
 func TestWhoIsNotTheBottleneck(t *testing.T) {
 	timed := func(millis, errors float64) Point {
 		return Point{Marked: 100, Quality: Quality{Ended: 3000, Timed: millis > 0, MeanMillis: millis, ErrorPercent: errors}}
