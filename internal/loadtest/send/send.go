@@ -155,6 +155,8 @@ func (d *driver) Pace(_ time.Duration, hits uint64) (wait time.Duration, stop bo
 	case wait > 10*time.Millisecond:
 		backoff.Sleep(d.ctx, wait)
 		wait = 0
+	case wait > 0: // waking up for each request would cost more CPU time than sending it
+		wait = max(wait, time.Millisecond)
 	}
 	return wait, !more || d.ctx.Err() != nil
 }

@@ -58,7 +58,7 @@ func (c *Config) httpCaller(gateway *url.URL, r Request, secure *tls.Config) *ca
 		Addr: fasthttp.AddMissingPort(gateway.Host, isTLS), IsTLS: isTLS, TLSConfig: secure, Name: userAgent,
 		Dial:     func(address string) (net.Conn, error) { return net.DialTimeout("tcp", address, c.Timeout) },
 		MaxConns: maxInFlight, MaxIdemponentCallAttempts: 1, MaxResponseBodySize: maxResponse, ReadBufferSize: 16 << 10,
-		DisablePathNormalizing: true, SecureErrorLogMessage: true, WriteTimeout: c.Timeout,
+		DisablePathNormalizing: true, SecureErrorLogMessage: true, WriteTimeout: c.Timeout, ConnPoolStrategy: fasthttp.LIFO,
 	}
 	address := gateway.Scheme + "://" + r.Host + r.Path
 	return &caller{close: client.CloseIdleConnections, call: func(_ context.Context, keys []string) error {
