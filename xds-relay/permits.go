@@ -2,8 +2,10 @@ package relay
 
 import (
 	"context"
+	"math"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -30,6 +32,8 @@ type permits struct {
 	// reported is the last revision that was reported to the servers as the one in the resources. held is the revision of the permit.
 	reported atomic.Uint64
 	held     atomic.Uint64
+	// renewed is when the last valid permit arrived.
+	renewed atomic.Pointer[time.Time]
 	// granted has a value when there is a permit of a later revision, and rendered when there are resources of one. Each has room
 	// for one value.
 	granted  chan struct{}
@@ -53,9 +57,20 @@ func (p *permits) Open(ctx context.Context, open *permitpb.Open) (permit.Lease, 
 func (p *permits) Granted(granted *permit.Permit) {
 	later := p.held.Swap(granted.Revision) != granted.Revision
 	p.hop.Granted(granted)
+	if now := time.Now(); granted.Holds > 0 {
+		p.renewed.Store(&now)
+	}
 	if later {
 		poke(p.granted)
 	}
+}
+
+// age returns the time since the last valid permit, which only servers with a quorum can grant.
+func (p *permits) age() time.Duration {
+	if at := p.renewed.Load(); at != nil {
+		return time.Since(*at)
+	}
+	return math.MaxInt64
 }
 
 // Closed implements permit.Holder.

@@ -2,7 +2,9 @@ package discovery_test
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/discovery"
@@ -15,7 +17,8 @@ import (
 func TestAReaderThatIsCutOffTakesALoadTestAsStopped(t *testing.T) {
 	f := newFeeds(t)
 	f.export(t, "orders")
-	r, updates := run(t, discovery.Config{Feeds: f})
+	var sinceQuorum atomic.Int64
+	r, updates := run(t, discovery.Config{Feeds: f, SinceQuorum: func() time.Duration { return time.Duration(sinceQuorum.Load()) }})
 	<-updates
 	value, err := model.Encode(&modelpb.Marking{
 		Name: "sale", CredentialSha256: mark.Hash("secret"), Services: []string{"orders"}, State: modelpb.MarkingState_MARKING_STATE_RUNNING,
@@ -39,6 +42,10 @@ func TestAReaderThatIsCutOffTakesALoadTestAsStopped(t *testing.T) {
 		})
 	}
 	expect(modelpb.MarkingState_MARKING_STATE_RUNNING, "orders")
+	sinceQuorum.Store(int64(time.Minute))
+	expect(modelpb.MarkingState_MARKING_STATE_STOPPING)
+	sinceQuorum.Store(0)
+	expect(modelpb.MarkingState_MARKING_STATE_RUNNING)
 	intent.Resign()
 	expect(modelpb.MarkingState_MARKING_STATE_STOPPING)
 }

@@ -21,7 +21,7 @@ const (
 	DefaultSilentAfter = 5 * time.Second
 	// checkInterval is how often a Reader checks which clusters are silent, and whether the feeds are ready.
 	checkInterval = 250 * time.Millisecond
-	// cutOffAfter is the silence of the servers after which a load test counts as stopped. They send a heartbeat each second.
+	// cutOffAfter is the silence of the servers after which a load test counts as stopped. Heartbeats and permits come each second.
 	cutOffAfter = 3 * time.Second
 )
 
@@ -51,6 +51,9 @@ type Config struct {
 	// Level is called with the estate's level when the intent contains it, even before the catalog can be used. It may
 	// be nil.
 	Level func(level uint32)
+	// SinceQuorum returns the time since the servers last proved that they have a quorum. Without one they can't stop a load test, so the
+	// catalog takes it as stopped. It may be nil.
+	SinceQuorum func() time.Duration
 	// Log is required.
 	Log *slog.Logger
 }
@@ -232,7 +235,7 @@ func (r *Reader) cutOff() bool {
 		return true
 	}
 	age, heard := log.Age()
-	return !heard || age > cutOffAfter
+	return !heard || age > cutOffAfter || r.cfg.SinceQuorum != nil && r.cfg.SinceQuorum() > cutOffAfter
 }
 
 // read applies the new batches of feeds to the catalog. It returns the services that changed, possibly more than once,
