@@ -256,8 +256,8 @@ func TestMarkedCallsAreCountedApartAndDroppedFirst(t *testing.T) {
 	})
 }
 
+// This test isn't parallel: grpc-go has one circuit breaker for each cluster's name in the whole process, and other tests call orders too.
 func TestMarkedCallsUseUpNoLimitOfRealCalls(t *testing.T) {
-	t.Parallel()
 	start := func(t *testing.T, policy string) (*rehearsal, []way) {
 		r := startRehearsal(t, policy)
 		ways := r.everywhere("orders")[1:] // each has its own limits
