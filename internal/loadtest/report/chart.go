@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -17,7 +18,7 @@ const (
 // SVG returns a chart of latency and errors against load, with a row for each service.
 func (r *Report) SVG() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="940" viewBox="0 0 940 %d" role="img" font-family="sans-serif" font-size="12" fill="#222">`+
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="940" height="%[1]d" viewBox="0 0 940 %[1]d" role="img" font-family="sans-serif" font-size="12" fill="#222">`+
 		`<title>Latency and errors against load</title><rect width="100%%" height="100%%" fill="#fff"/>`, headHeight+rowHeight*len(r.Chain))
 	label(&b, 20, 28, `font-size="18" font-weight="bold"`, "Load test "+r.Name)
 	label(&b, 20, 52, `font-size="14"`, fmt.Sprintf("Limit: %s. First bottleneck: %s.", r.limit(), cmp.Or(r.Bottleneck, string(Unknown))))
@@ -63,7 +64,7 @@ func (p plot) draw(b *strings.Builder, r *Report, left, top float64) {
 		fmt.Fprintf(b, `<path d="M%.1f %gv%g" stroke="%s"/>`, x(r.Limit), top, plotHeight, green)
 	}
 	var line, dots strings.Builder
-	for _, s := range r.Steps {
+	for _, s := range slices.SortedStableFunc(slices.Values(r.Steps), func(a, b Step) int { return cmp.Compare(a.Load, b.Load) }) {
 		if value, known := p.value(s.Services[p.service]); known {
 			fill := p.color
 			if s.Result == Unclear {

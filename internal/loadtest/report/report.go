@@ -74,11 +74,14 @@ type Capacity struct {
 
 // Analyze draws the conclusions from a run.
 func Analyze(run Run) *Report {
-	r := &Report{Run: run, Verdict: AtLeast, Evidence: "no step failed above the highest good load"}
+	r := &Report{Run: run, Verdict: AtLeast, Evidence: "no step failed after the last good one"}
 	good, later := Step{}, run.Steps
 	for i, s := range run.Steps {
-		if s.Result == Good && s.Load >= good.Load {
-			good, later = s, run.Steps[i+1:]
+		if s.Result != Good {
+			continue
+		}
+		if later = run.Steps[i+1:]; s.Load >= good.Load {
+			good = s
 		}
 	}
 	var bad, clearest Step // load reports may show little of a step that has just begun to fail
@@ -97,7 +100,10 @@ func Analyze(run Run) *Report {
 		r.Verdict, r.Why = Unknown, "the test ended before a step with marked load was complete"
 	case good.Result != Good:
 		r.Verdict, r.Why = Unknown, "no step was good; in the first, "+later[0].Why
-	case !confirmed && len(later) > 0 && later[0].Result != Good:
+		if r.Bottleneck = ""; !confirmed { // a service that fails at every load may be broken, and not saturated
+			r.Evidence = "there is no good step to compare with"
+		}
+	case !confirmed && len(later) > 0:
 		r.Why = "the next step proves no limit: " + later[0].Why
 	case !confirmed:
 		r.Why = "no limit was reached"

@@ -133,7 +133,7 @@ func TestNothingIsMeasuredWithoutEvidence(t *testing.T) {
 	} {
 		r := estate{limit: c.limit, sheds: true}.test(c.rise, c.disturb)
 		if text := r.Text(); r.Verdict != c.want || !strings.Contains(r.Why, c.why) || strings.Contains(text, ", measured:") ||
-			c.want == Unknown && strings.Contains(text, "callsPerInstance") {
+			c.want == Unknown && (r.Bottleneck != "" || strings.Contains(text, "callsPerInstance")) {
 			t.Errorf("want %q because %q:\n%s", c.want, c.why, text)
 		}
 	}
@@ -160,6 +160,24 @@ func TestTheBottleneckIsFoundIfTheGeneratorSawErrorsFirst(t *testing.T) {
 		}
 	})
 	if r.Verdict != Measured || r.FailsAt > 510 || r.Bottleneck != "stock" {
+		t.Error(r.Text())
+	}
+}
+
+func TestCallsThatHangCountAgainstTheBoundForLatency(t *testing.T) {
+	for hanging, want := range map[float64]Result{24: Good, 26: Bad} {
+		e := estate{limit: 500}
+		w := Window{Planned: 100, Entries: []string{"shop"}, Samples: []*answers.LoadTest{e.second(100), e.second(100)}}
+		w.Samples[1].Services[0].Marked.Succeeded -= hanging
+		if got := bounds.Judge(w); got.Result != want {
+			t.Errorf("%v of 100 calls hang: got %s, want %s", hanging, got, want)
+		}
+	}
+}
+
+func TestTwoDisturbancesAtASteadyLoadAreNoLimit(t *testing.T) {
+	good, bad := Step{Load: 99, Result: Good}, Step{Load: 100, Peak: 101, Result: Bad}
+	if r := Analyze(Run{Bounds: bounds, Steps: []Step{{Load: 100, Result: Good}, bad, good, bad, good}}); r.Verdict != AtLeast {
 		t.Error(r.Text())
 	}
 }

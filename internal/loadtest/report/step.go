@@ -27,6 +27,8 @@ type Quality struct {
 	// Ended counts the calls with an outcome, and Backlog is how many more calls began than ended.
 	Ended   float64 `json:"ended"`
 	Backlog float64 `json:"backlog"`
+	// BacklogMillis is the time in which that many calls arrive. By Little's law, the latency has grown by as much.
+	BacklogMillis float64 `json:"backlogMillis"`
 	// ErrorPercent includes calls that were shed or dropped.
 	ErrorPercent float64 `json:"errorPercent"`
 	// MeanMillis is the mean latency, if Timed is true.
@@ -37,8 +39,8 @@ type Quality struct {
 // strain is above 1 for calls that are out of bounds.
 func (b Bounds) strain(q Quality) float64 {
 	strain := max(q.ErrorPercent/b.ErrorPercent, q.MeanMillis/b.MeanMillis)
-	if q.Backlog >= fewestCalls { // calls that hang have no latency yet; a tenth of them is out of bounds
-		strain = max(strain, 10*q.Backlog/(q.Ended+q.Backlog))
+	if q.Backlog >= fewestCalls { // calls that hang have no latency yet
+		strain = max(strain, q.BacklogMillis/b.MeanMillis)
 	}
 	return strain
 }
@@ -211,6 +213,9 @@ func point(all []answers.TestedService, part func(answers.TestedService) answers
 		p.ErrorPercent = 100 * failed / p.Ended
 	}
 	p.Backlog = max(0, to.Issued-from.Issued+dropped-p.Ended)
+	if p.Marked > 0 {
+		p.BacklogMillis = 1000 * p.Backlog / p.Marked
+	}
 	if timed := to.LatencyCalls - from.LatencyCalls; timed > 0 {
 		p.MeanMillis, p.Timed = 1000*(to.LatencySeconds-from.LatencySeconds)/timed, true
 	}

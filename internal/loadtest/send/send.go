@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,6 +26,8 @@ import (
 
 const (
 	maxInFlight = 10_000
+	// maxDials keeps a short stall from opening thousands of connections, which would slow the generator and the gateway further.
+	maxDials = 32
 	// maxLate limits the burst with which a stalled generator would catch up.
 	maxLate = 2 * time.Second
 	// maxErrors is the most different errors that a tally counts apart.
@@ -61,6 +64,7 @@ type Sender struct {
 }
 
 type tally struct {
+	since         time.Time
 	begunBefore   uint64
 	ended, failed float64
 	late          time.Duration
@@ -70,7 +74,7 @@ type tally struct {
 
 // New returns a sender for the requests that are due from now on.
 func New(config Config) *Sender {
-	return &Sender{config: config, first: config.next(time.Now()), tally: tally{errors: map[string]int{}}}
+	return &Sender{config: config, first: config.next(time.Now()), tally: tally{since: config.Start, errors: map[string]int{}}}
 }
 
 // Run sends until the schedule or ctx ends, or fails with ErrBehind. It then waits for the requests in flight, at most for the timeout.
@@ -80,7 +84,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	d := &driver{Sender: s, ctx: ctx, fail: cancel, firstKey: rand.Uint64N(uint64(len(s.config.Keys)))}
 	for _, gateway := range s.config.Gateways {
 		for _, r := range s.config.Requests {
-			c := s.config.newCaller(gateway, r)
+			c := s.config.newCaller(gateway, r, d.dial)
 			defer c.close()
 			d.callers = append(d.callers, slices.Repeat([]*caller{c}, cmp.Or(r.Weight, 1))...)
 		}
@@ -118,14 +122,15 @@ func (s *Sender) count(result *vegeta.Result) {
 func (s *Sender) Take() *report.Sent {
 	s.mu.Lock()
 	t, begun := s.tally, s.begun.Load()
-	s.tally = tally{begunBefore: begun, errors: map[string]int{}}
+	s.tally = tally{since: time.Now(), begunBefore: begun, errors: map[string]int{}}
 	s.mu.Unlock()
 
 	sent := &report.Sent{Quality: report.Quality{Ended: t.ended, Backlog: max(0, float64(begun-t.begunBefore)-t.ended)}}
+	millis := func(d time.Duration) float64 { return 1000 * d.Seconds() }
+	sent.BacklogMillis = millis(time.Since(t.since)) * sent.Backlog / max(1, sent.Backlog+t.ended)
 	if t.ended == 0 {
 		return sent
 	}
-	millis := func(d time.Duration) float64 { return 1000 * d.Seconds() }
 	sent.ErrorPercent, sent.LateMillis = 100*t.failed/t.ended, millis(t.late)/t.ended
 	sent.Timed, sent.MeanMillis = true, millis(t.latencies.Total)/t.ended
 	sent.P50Millis, sent.P99Millis = millis(t.latencies.Quantile(0.5)), millis(t.latencies.Quantile(0.99))
@@ -144,14 +149,24 @@ type driver struct {
 	fail     context.CancelCauseFunc
 	callers  []*caller // each as often as its weight
 	firstKey uint64
+	dials    atomic.Int32
+}
+
+func (d *driver) dial(address string) (net.Conn, error) {
+	d.dials.Add(1)
+	defer d.dials.Add(-1)
+	return (&net.Dialer{Timeout: d.config.Timeout}).DialContext(d.ctx, "tcp", address)
 }
 
 // Pace implements vegeta.Pacer. It waits for long pauses itself, because nothing interrupts Vegeta's sleep.
 func (d *driver) Pace(_ time.Duration, hits uint64) (wait time.Duration, stop bool) {
+	for d.dials.Load() >= maxDials { // this wait counts as lateness
+		time.Sleep(100 * time.Microsecond)
+	}
 	due, more := d.config.due(d.first + hits)
 	switch wait = time.Until(due); {
 	case wait < -maxLate:
-		d.fail(fmt.Errorf("%w: it lacks CPU time, or has %d requests in flight; let more commands join", ErrBehind, maxInFlight))
+		d.fail(fmt.Errorf("%w: it lacks CPU time, can't connect, or has %d requests in flight; check the gateways, or let more commands join", ErrBehind, maxInFlight))
 	case wait > 10*time.Millisecond:
 		backoff.Sleep(d.ctx, wait)
 		wait = 0

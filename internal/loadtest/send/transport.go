@@ -25,6 +25,8 @@ const (
 	userAgent    = "pentad-load-test"
 )
 
+type dialer = func(address string) (net.Conn, error)
+
 // caller sends one kind of request to one gateway. It uses no proxy and follows no redirect, so only the gateway gets the credential.
 type caller struct {
 	// call has one key for each of Config.KeyHeaders, and at least one.
@@ -32,13 +34,13 @@ type caller struct {
 	close func()
 }
 
-func (c *Config) newCaller(gateway *url.URL, r Request) *caller {
+func (c *Config) newCaller(gateway *url.URL, r Request, dial dialer) *caller {
 	r.Host = cmp.Or(r.Host, gateway.Host)
 	secure := &tls.Config{RootCAs: c.Roots, ServerName: (&url.URL{Host: r.Host}).Hostname(), MinVersion: tls.VersionTLS12}
 	if r.GRPC != "" {
-		return c.grpcCaller(gateway, r, secure)
+		return c.grpcCaller(gateway, r, secure, dial)
 	}
-	return c.httpCaller(gateway, r, secure)
+	return c.httpCaller(gateway, r, secure, dial)
 }
 
 func (c *Config) setHeaders(r Request, keys []string, set func(name, value string)) {
@@ -52,11 +54,11 @@ func (c *Config) setHeaders(r Request, keys []string, set func(name, value strin
 }
 
 // httpCaller uses fasthttp, which needs much less CPU time for a request than net/http.
-func (c *Config) httpCaller(gateway *url.URL, r Request, secure *tls.Config) *caller {
+func (c *Config) httpCaller(gateway *url.URL, r Request, secure *tls.Config, dial dialer) *caller {
 	isTLS := gateway.Scheme == "https"
 	client := &fasthttp.HostClient{
 		Addr: fasthttp.AddMissingPort(gateway.Host, isTLS), IsTLS: isTLS, TLSConfig: secure, Name: userAgent,
-		Dial:     func(address string) (net.Conn, error) { return net.DialTimeout("tcp", address, c.Timeout) },
+		Dial:     dial,
 		MaxConns: maxInFlight, MaxIdemponentCallAttempts: 1, MaxResponseBodySize: maxResponse, ReadBufferSize: 16 << 10,
 		DisablePathNormalizing: true, SecureErrorLogMessage: true, WriteTimeout: c.Timeout, ConnPoolStrategy: fasthttp.LIFO,
 	}
@@ -82,8 +84,9 @@ func (c *Config) httpCaller(gateway *url.URL, r Request, secure *tls.Config) *ca
 }
 
 // grpcCaller uses net/http, which opens another connection when one has no free stream. A channel of grpc-go would queue the call.
-func (c *Config) grpcCaller(gateway *url.URL, r Request, secure *tls.Config) *caller {
+func (c *Config) grpcCaller(gateway *url.URL, r Request, secure *tls.Config, dial dialer) *caller {
 	transport := &http.Transport{TLSClientConfig: secure, Protocols: &http.Protocols{}, DisableCompression: true}
+	transport.DialContext = func(_ context.Context, _, address string) (net.Conn, error) { return dial(address) }
 	transport.Protocols.SetHTTP2(true)
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	address, timeout := gateway.JoinPath(r.GRPC).String(), fmt.Sprintf("%dm", c.Timeout.Milliseconds())
