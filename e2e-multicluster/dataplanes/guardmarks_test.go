@@ -12,7 +12,6 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -63,7 +62,10 @@ func TestASidecarKeepsALoadTestAndUsersApart(t *testing.T) {
 
 	a.sidecar.end(syscall.SIGKILL)
 	until(t, "without the sidecar, only the reads of users pass", func() error {
-		return errors.Join(gets("200", read, usersKey, ""), both("503 NO_PERMIT", testersKey, credential), both("503 NO_PERMIT", testersKey, ""))
+		if got := a.sendKeyed(a.unguarded, read, testersKey, credential); got != "500" {
+			return fmt.Errorf("a marked read at the unguarded port: got %q, want 500", got)
+		}
+		return errors.Join(gets("200", read, usersKey, ""), both("500", testersKey, credential), both("503 NO_PERMIT", testersKey, ""))
 	})
 }
 
@@ -74,28 +76,26 @@ func (a *limitedApp) sendKeyed(address, line, key, value string) string {
 // overload sends real calls at 40 % of the application's capacity, and marked calls at 160 %.
 func (a *limitedApp) overload(address, credential string) {
 	const calls = 1000
-	var failed, served, refused atomic.Int64
+	var mu sync.Mutex
+	users, marked := map[string]int{}, map[string]int{} // by answer
 	var callers sync.WaitGroup
 	tick := time.Tick(12500 * time.Microsecond)
 	for i := range 5 * calls {
+		answers, key, value := marked, testersKey, credential
 		if i%5 == 0 {
 			<-tick
+			answers, key, value = users, usersKey, ""
 		}
 		callers.Go(func() {
-			if i%5 == 0 {
-				if a.sendKeyed(address, "GET /orders/work", usersKey, "") != "200" {
-					failed.Add(1)
-				}
-			} else if got := a.sendKeyed(address, "GET /orders/work", testersKey, credential); got == "200" {
-				served.Add(1)
-			} else if got == "429 OVERLOADED" {
-				refused.Add(1)
-			}
+			got := a.sendKeyed(address, "GET /orders/work", key, value)
+			mu.Lock()
+			defer mu.Unlock()
+			answers[got]++
 		})
 	}
 	callers.Wait()
-	a.Logf("%d of %d real calls failed; %d marked calls were served, and %d shed", failed.Load(), calls, served.Load(), refused.Load())
-	if failed.Load() > 1 || served.Load() == 0 || refused.Load() == 0 {
+	a.Logf("real calls got %v, and marked calls %v", users, marked)
+	if users["200"] < calls-1 || marked["200"] == 0 || marked["429 OVERLOADED"] == 0 {
 		a.Error("want 99.9 % of the real calls to succeed, while marked calls are both served and shed")
 	}
 }

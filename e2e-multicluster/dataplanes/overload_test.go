@@ -49,6 +49,7 @@ type limitedApp struct {
 	workers chan struct{}
 	// jobs is the sidecar's socket for jobs.
 	jobs string
+	web  http.Client
 }
 
 const limitedWriteLimit = 1500 * time.Millisecond
@@ -154,7 +155,7 @@ func (a *limitedApp) sendWith(address, line, host string, header http.Header) st
 		return err.Error()
 	}
 	request.Host, request.Header = host, header
-	response, err := http.DefaultClient.Do(request)
+	response, err := a.web.Do(request)
 	if err != nil {
 		return err.Error()
 	}
@@ -203,6 +204,8 @@ func startLimitedApp(t *testing.T, declare func(*limitedApp)) *limitedApp {
 	free := freeAddresses(t, 8)
 	a := &limitedApp{estate: startEstate(t), guarded: free[0], unguarded: free[1], egress: free[2], admin: free[3], release: make(chan struct{})}
 	a.workers = make(chan struct{}, 4)
+	a.web.Transport = &http.Transport{MaxIdleConnsPerHost: 1000}
+	t.Cleanup(a.web.CloseIdleConnections)
 	private := free[4]
 	listener, err := net.Listen("tcp", private)
 	a.must(err)

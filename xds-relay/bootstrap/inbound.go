@@ -169,9 +169,17 @@ func (in inbound) guarded(limit []tree) tree {
 // takes.
 func (in inbound) unguarded(limit []tree) tree {
 	manager := in.manager()
-	manager["route_config"] = tree{"virtual_hosts": []tree{{"name": in.name(), "domains": []string{"*"}, "routes": []tree{{
-		"match": tree{"prefix": ""}, "route": tree{"cluster": in.name(), "timeout": "0s", "idle_timeout": "0s"},
-	}}}}}
+	forward := tree{"cluster": in.name(), "timeout": "0s", "idle_timeout": "0s"}
+	var routes []tree
+	if len(limit) > 0 { // the requests of a load test fail if the limit doesn't answer in time
+		closed := typed("filters.http.ext_proc.v3.ExtProcPerRoute", tree{"overrides": tree{"failure_mode_allow": false}})
+		routes = []tree{{
+			"match": tree{"prefix": "", "headers": []tree{{"name": mark.Header, "string_match": tree{"prefix": mark.Prefix}}}},
+			"route": forward, "typed_per_filter_config": tree{"pentad.shed": closed},
+		}}
+	}
+	routes = append(routes, tree{"match": tree{"prefix": ""}, "route": forward})
+	manager["route_config"] = tree{"virtual_hosts": []tree{{"name": in.name(), "domains": []string{"*"}, "routes": routes}}}
 	manager["upgrade_configs"] = []tree{{"upgrade_type": "websocket"}}
 	manager["http_filters"] = append(limit, extension("router", "filters.http.router.v3.Router", tree{}))
 	manager["local_reply_config"] = tree{"mappers": []tree{}}

@@ -136,7 +136,8 @@ function envoy_on_request(handle)
   if unitization then
     if key then
       headers:replace("x-pentad-shard", tostring(shard_of(key, unitization)))
-      headers:replace(unitization.sources[1].name, key) -- guards read the key only from its header
+      -- Guards read the key only from its header. An override may have bytes that don't fit there.
+      if not key:find("[^!-~]") then headers:replace(unitization.sources[1].name, key) end
     elseif wrong == unitization.missing and needs_no_key(headers, service) then
       headers:replace("x-pentad-keyless", "read")
     elseif (headers:get("content-type") or ""):sub(1, 16) ~= "application/grpc" then

@@ -75,10 +75,14 @@ func InboundWithKeys(name string, reads []string, keys route.Rules) (*anypb.Any,
 		routes = append(routes, read(match))
 	}
 	routes = slices.Insert(routes, 0, read(preflight()))
+	markedWrite := forward(anyPath())
+	if err := onlyMarked(markedWrite); err != nil {
+		return nil, err
+	}
 	// Envoy refuses CONNECT on this route. Without one, it would first wait for the end of the request.
 	connect := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_ConnectMatcher_{ConnectMatcher: &routev3.RouteMatch_ConnectMatcher{}}}
 	return pack(&routev3.RouteConfiguration{Name: name, VirtualHosts: []*routev3.VirtualHost{{
-		Name: name, Domains: []string{"*"}, Routes: append(routes, forward(anyPath()), forward(connect)), TypedPerFilterConfig: shown,
+		Name: name, Domains: []string{"*"}, Routes: append(routes, markedWrite, forward(anyPath()), forward(connect)), TypedPerFilterConfig: shown,
 	}}})
 }
 

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 
@@ -8,6 +9,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
 	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"pentad.dev/pentad/internal/mark"
 	"pentad.dev/pentad/unitization/route"
@@ -39,9 +41,17 @@ func hasMark(has bool) *routev3.HeaderMatcher {
 
 // checkMarks changes the route of a read, so that it takes only marked requests, and only those that the sidecar admits.
 func checkMarks(read *routev3.Route) error {
-	read.Match = also(read.GetMatch(), hasMark(true))
 	delete(read.TypedPerFilterConfig, "pentad.admitted")
-	return showRead(read)
+	return errors.Join(onlyMarked(read), showRead(read))
+}
+
+// onlyMarked changes a route, so that it takes only marked requests. Unlike real ones, they fail if the limit doesn't answer in time.
+// Otherwise a test that overloads the sidecar would reach the application in full.
+func onlyMarked(r *routev3.Route) error {
+	r.Match = also(r.GetMatch(), hasMark(true))
+	return configure(&r.TypedPerFilterConfig, "pentad.shed", &extprocv3.ExtProcPerRoute{Override: &extprocv3.ExtProcPerRoute_Overrides{
+		Overrides: &extprocv3.ExtProcOverrides{FailureModeAllow: wrapperspb.Bool(false)},
+	}})
 }
 
 // lostMark matches the requests with a reserved key and no mark. It is nil if no keys are reserved, or if they are too long for Envoy's
