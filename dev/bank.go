@@ -34,6 +34,14 @@ func fiveCenterBankEstate() *Estate {
 	return estate
 }
 
+// elasticBankEstate has a sixth center in a region of its own, and a service for shifts.
+func elasticBankEstate() *Estate {
+	estate := fiveCenterBankEstate()
+	estate.Regions = append(estate.Regions, Region{Name: "chengdu", Centers: []Center{{Name: "cd-a", Role: v1alpha1.CenterFull}}})
+	estate.Services, estate.Rate = []Service{{Name: SaleService, Instances: 1}}, 1
+	return estate
+}
+
 // BankConfig adds two stores with real databases to BankEstate. One is synchronous, and the other asynchronous. Each has a member with a
 // keeper in every center, and its primary in the first one.
 type BankConfig struct {
@@ -57,6 +65,9 @@ type BankConfig struct {
 	// FiveCenters adds hz-b and sh-b, which have no members. It replaces both stores by the synchronous stores "first" and "second", whose
 	// primaries are in the first and the second region. No Unitization uses them.
 	FiveCenters bool
+	// Elastic adds hz-b, sh-b and cd-a, and runs SaleService. Only the synchronous store exists, and no Unitization uses it. Its last member
+	// is an elastic one in cd-a. It needs PostgreSQL.
+	Elastic bool
 }
 
 // Validate returns an error that says what to install, if the database's programs are missing.
@@ -162,6 +173,9 @@ func (b *bank) object(s BankStore) *v1alpha1.Store {
 		}
 		object.Spec.Members = append(object.Spec.Members, member)
 	}
+	if spec, last := &object.Spec, len(s.Members)-1; b.Elastic {
+		spec.Members, spec.ElasticMember = spec.Members[:last], &spec.Members[last]
+	}
 	return object
 }
 
@@ -195,7 +209,7 @@ func (s *Site) declareBank(ctx context.Context) error {
 			return err
 		}
 	}
-	if !s.bank.Pair && !s.bank.FiveCenters {
+	if !s.bank.Pair && !s.bank.FiveCenters && !s.bank.Elastic {
 		_, err = c.Unitizations().Apply(ctx, s.bank.unitization(), options)
 	}
 	return err

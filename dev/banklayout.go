@@ -50,6 +50,9 @@ func (s *Site) layBank() error {
 	} else if s.bank.FiveCenters {
 		s.bank.stores = []BankStore{{Name: "first", Synchronous: true}, {Name: "second", Synchronous: true}}
 	}
+	if s.bank.Elastic {
+		s.bank.stores = s.bank.stores[:1]
+	}
 	if s.bank.folder, err = os.MkdirTemp("", "pentad-bank-"); err != nil {
 		return err
 	}
@@ -107,6 +110,9 @@ func (s *Site) placeMembers(n int, store *BankStore) error {
 		places = places[:2]
 	} else if s.bank.FiveCenters {
 		places = slices.Concat(places[n:], places[:n])
+	}
+	if all := s.estate.Places(); s.bank.Elastic {
+		places = append(places, all[len(all)-1])
 	}
 	for _, place := range places {
 		name := fmt.Sprintf("keeper-%s-%s", store.Name, place.Center)

@@ -48,8 +48,11 @@ func (c *BankConfig) findDatabase() (database, error) {
 
 func createPostgres(ctx context.Context, b *bank, store *BankStore) (servers []databaseServer, err error) {
 	options := postgreslocal.Options{Dir: filepath.Join(b.folder, store.Name), Archive: b.Archive}
+	if b.Elastic {
+		options.Unlisted = 1
+	}
 	if store.Synchronous && !b.Asynchronous {
-		options.Acknowledgements = len(store.Members) / 2
+		options.Acknowledgements = (len(store.Members) - options.Unlisted) / 2
 	}
 	for _, m := range store.Members {
 		options.Members, options.Addresses = append(options.Members, m.Center), append(options.Addresses, m.address)

@@ -56,6 +56,8 @@ func (c Config) estate() (*Estate, error) {
 	switch {
 	case c.Kind == nil && c.Estate == BankEstate && c.Bank != nil && c.Bank.FiveCenters:
 		return fiveCenterBankEstate(), nil
+	case c.Kind == nil && c.Estate == BankEstate && c.Bank != nil && c.Bank.Elastic:
+		return elasticBankEstate(), nil
 	case c.Kind == nil:
 		return ReadEstate(c.Estate)
 	case c.Estate != "":

@@ -30,3 +30,6 @@ go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitiza
 [ -n "${ALL:-}" ] || flags+=(-skip Patroni)
 go build -o .bin/pentad ./cmd/pentad
 PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" ./e2e-multicluster/stores
+# Members have slots only from version 17 on.
+[ -z "$PENTAD_POSTGRES_18_BIN" ] || [ -n "${RUN:-}" ] ||
+	PATH=$PENTAD_POSTGRES_18_BIN:$PATH PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" -run SixthCenter ./e2e-multicluster/stores

@@ -149,9 +149,10 @@ func (o *Orders) record(r *feed.Record) (err error) {
 func (o *Orders) update(ctx context.Context, store string, at feed.Position) {
 	var wanted *v1alpha1.StoreMember
 	if s := o.stores[store]; s != nil {
-		i := slices.IndexFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Cluster == o.cfg.Cluster })
+		members := s.Spec.AllMembers()
+		i := slices.IndexFunc(members, func(m v1alpha1.StoreMember) bool { return m.Cluster == o.cfg.Cluster })
 		if i >= 0 {
-			wanted = &s.Spec.Members[i]
+			wanted = &members[i]
 		}
 	}
 	running := o.members[store]

@@ -125,7 +125,7 @@ func (o dsnOptions) connectionString(store *v1alpha1.Store) (string, error) {
 		return "", process.Usagef("--format: %q doesn't fit the driver %s of store %s: use %s", o.format, driver, store.Name, strings.Join(formats, " or "))
 	}
 	var addresses []string
-	for _, member := range store.Spec.Members {
+	for _, member := range store.Spec.AllMembers() {
 		if _, database := member.Driver(); member.Center == store.Spec.Primary {
 			addresses = slices.Insert(addresses, 0, database.Address)
 		} else {

@@ -254,7 +254,7 @@ func maintenanceLines(s answers.Store) (lines []string) {
 
 // writeMaintenanceAdvice writes what an administrator may do now.
 func writeMaintenanceAdvice(out io.Writer, store *v1alpha1.Store, members []string) {
-	spec := &store.Spec
+	spec := &store.InForce().Spec
 	plain.Line(out, "In maintenance, as the keepers have confirmed: %s.", strings.Join(members, ", "))
 	if driver := spec.Driver(); driver == v1alpha1.DriverPatroni || driver == v1alpha1.DriverQuorum {
 		plain.Line(out, "  - You may stop, upgrade and configure the database. Its keeper repairs nothing. Don't promote a standby.")

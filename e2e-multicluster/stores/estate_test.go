@@ -57,7 +57,7 @@ func startEstate(t *testing.T, store string, bank *dev.BankConfig, options ...fu
 	t.Cleanup(e.site.Close)
 	t.Cleanup(e.site.Down)
 	t.Cleanup(func() {
-		for _, name := range e.site.Supervisor().Names(dev.RoleKeeper) {
+		for _, name := range e.site.Supervisor().Names(dev.RoleKeeper, dev.RoleServer) {
 			e.logIfFailed(filepath.Join(e.data, "logs", name+".log"))
 		}
 	})

@@ -159,7 +159,7 @@ func (l *leadership) heard(state switchover.State) heard {
 // about that member.
 func Drives(declared v1alpha1.Lookup, cluster, store, member string) bool {
 	s, ok := declared.Store(store)
-	return ok && slices.ContainsFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool {
+	return ok && slices.ContainsFunc(s.InForce().Spec.Members, func(m v1alpha1.StoreMember) bool {
 		return m.Center == member && m.Cluster == cluster
 	})
 }

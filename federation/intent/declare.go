@@ -124,7 +124,7 @@ func declareStore(o *v1alpha1.Store, level uint32) switchover.DeclareStore {
 		Elects:      o.Spec.Driver() == v1alpha1.DriverQuorum,
 		Provable:    level >= degradedLevel && o.Spec.CanRunWithoutStandby(),
 	}
-	for _, m := range o.Spec.Members {
+	for _, m := range o.InForce().Spec.Members {
 		d.Members = append(d.Members, m.Center)
 	}
 	for _, m := range o.Spec.Maintenance {

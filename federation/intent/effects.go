@@ -26,6 +26,12 @@ func (e *entry) affect(object *Object, old v1alpha1.Object) {
 		next.Value = setMetadata(next.Value, "annotations", center.Annotations)
 		e.drained = append(e.drained, next)
 	}
+	for _, name := range slices.Sorted(maps.Keys(effects.Joins)) {
+		stored, _ := e.state.get(v1alpha1.KindStore, name)
+		store := *stored.decoded.(*v1alpha1.Store)
+		store.Status.ElasticJoined = effects.Joins[name] // the stored status follows from the ownership
+		e.advance(declareStore(&store, e.state.members.level))
+	}
 	for _, changed := range effects.Statuses {
 		stored, _ := e.state.get(v1alpha1.KindOf(changed), changed.GetName())
 		next := *stored

@@ -59,7 +59,7 @@ func (f *FSM) declarationAt(object *Object, level uint32) []byte {
 			Generation: object.decoded.GetGeneration(),
 			Labels:     object.decoded.GetLabels(),
 		},
-		Spec: v1alpha1.Describe(object.Kind).SpecOf(object.decoded),
+		Spec: specInForce(object),
 	}
 	if drain := drainOf(object.decoded); drain != "" && level >= v1alpha1.DrainLevel {
 		d.Metadata.Annotations = map[string]string{v1alpha1.DrainAnnotation: drain}
@@ -79,8 +79,16 @@ func sameDeclaration(a, b *Object, level uint32) bool {
 		!maps.Equal(x.GetLabels(), y.GetLabels()) || level >= v1alpha1.DrainLevel && drainOf(x) != drainOf(y) {
 		return false
 	}
-	kind := v1alpha1.Describe(a.Kind)
-	return reflect.DeepEqual(kind.SpecOf(x), kind.SpecOf(y))
+	return reflect.DeepEqual(specInForce(a), specInForce(b))
+}
+
+// specInForce returns the spec for the feed. A Store's spec changes when its elastic member joins or retires, so agents fetch new tasks.
+func specInForce(object *Object) any {
+	decoded := object.decoded
+	if store, ok := decoded.(*v1alpha1.Store); ok {
+		decoded = store.InForce()
+	}
+	return v1alpha1.Describe(object.Kind).SpecOf(decoded)
 }
 
 // position returns the feed's position. It is unknown before the first command.

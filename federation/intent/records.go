@@ -21,7 +21,7 @@ func inFeed(kind string) bool {
 func (e *entry) records() []feed.Change {
 	var changes []feed.Change
 	for _, event := range e.events {
-		if !inFeed(event.Kind) || event.statusOnly && !e.f.config.broken.has(brokenFeedSpecs) {
+		if !inFeed(event.Kind) || event.statusOnly && event.Kind != v1alpha1.KindStore && !e.f.config.broken.has(brokenFeedSpecs) {
 			continue
 		}
 		if event.Prev != nil && event.Object != nil && sameDeclaration(event.Object, event.Prev, e.state.members.level) &&

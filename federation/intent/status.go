@@ -131,6 +131,7 @@ func storeStatus(o *v1alpha1.Store, s *switchover.Store) v1alpha1.StoreStatus {
 	status.Primary, status.Token = s.Primary, decimal(s.Token)
 	status.Switchover, status.TwoWritersPossible = s.Lock, s.TwoWritersPossible
 	status.Degraded, status.WithoutStandby = s.Degraded, s.WithoutStandby
+	status.ElasticJoined = slices.ContainsFunc(s.Members, o.Spec.IsElastic)
 	status.State = v1alpha1.StoreClosed
 	if s.Accepting {
 		status.State = v1alpha1.StoreOpen

@@ -21,7 +21,7 @@ func (s *Core) openControllers() {
 	env := contract.Env{
 		View: func() contract.View { return s.machine.View() }, Feeds: s.feeds, Loads: s.loads, AllLoads: s.loads.All,
 		Heard: s.hearsNow, Silent: s.silent, Connected: s.controller.Connected, Contacts: s.contacts.Load, Problems: s.loads.Problems,
-		Obstacle: s.obstacle, Precheck: s.precheck, Guards: s.loads.Guards,
+		Obstacle: s.obstacle, Precheck: s.precheck, Guards: s.loads.Guards, Stores: s.storesOfShift,
 	}
 	env.Readiness = (&planChecker{core: s, env: env}).check
 	s.controllers = reconcile.New(reconcile.Config{Machine: s.machine, Propose: s.proposeHere, Log: s.log, Env: env}, controllers.All())

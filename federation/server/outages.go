@@ -78,7 +78,7 @@ func (s *Core) outages(declared v1alpha1.Lookup) *answers.Outages {
 func (s *Core) primaryReports(declared v1alpha1.Lookup) map[string]string {
 	all := map[string]string{}
 	for store := range declared.Stores() {
-		for _, m := range store.Spec.Members {
+		for _, m := range store.Spec.AllMembers() {
 			log, ok := s.feeds.Get(model.ReportsFeed(m.Cluster))
 			if !ok || m.Center != store.Status.Primary {
 				continue

@@ -114,6 +114,7 @@ func (r rehearsal) members(which func(switchover.StoreMove) string) (problems []
 		if !ok {
 			continue
 		}
+		store = store.InForce()
 		at := slices.IndexFunc(store.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Center == member })
 		if at >= 0 && !r.hears(store.Spec.Members[at].Cluster) {
 			problems = append(problems, fmt.Sprintf("store %s, member %s: the agent of cluster %s is silent", move.Store, member,

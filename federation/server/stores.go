@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/unitization/shift"
 )
 
 // watchFindings passes the findings of keepers to the server's Watcher as they arrive, until ctx ends.
@@ -40,6 +41,18 @@ func (s *Core) watchFindings(ctx context.Context) error {
 // evidence returns what this server knows about all Stores. It needs no leader.
 func (s *Core) evidence(declared v1alpha1.Lookup) []stores.Evidence {
 	return s.findings.Gather(declared, s.feeds, time.Now())
+}
+
+// storesOfShift implements contract.Env.Stores.
+func (s *Core) storesOfShift(declared v1alpha1.Lookup, plan []v1alpha1.PlannedStore) map[string]shift.Store {
+	all := map[string]shift.Store{}
+	for _, e := range s.evidence(declared) {
+		if i := slices.IndexFunc(plan, func(p v1alpha1.PlannedStore) bool { return p.Store == e.Store.Name }); i >= 0 {
+			f := stores.ForShift(e, plan[i])
+			all[e.Store.Name] = shift.Store{Progress: f.Progress, Out: f.Out, Back: f.Back, Retire: f.Retire, Absent: f.Absent}
+		}
+	}
+	return all
 }
 
 // stores lists the states of all Stores.

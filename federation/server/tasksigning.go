@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/federation/controller"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/unitization/fence"
@@ -121,10 +120,10 @@ func (s *taskSigning) contentFrom(ctx context.Context, revision uint64, cluster 
 
 // taskIn returns the task of a member, if the agent of the cluster drives it.
 func taskIn(view intent.View, cluster, store, member string) (fence.Task, error) {
-	declared, _ := view.Lookup().Store(store)
+	declared, ok := view.Lookup().Store(store)
 	owned := view.Ownership().Stores[store]
 	switch {
-	case !controller.Drives(view.Lookup(), cluster, store, member):
+	case !ok || !slices.ContainsFunc(declared.Spec.AllMembers(), func(m v1alpha1.StoreMember) bool { return m.Center == member && m.Cluster == cluster }):
 		return fence.Task{}, status.Errorf(codes.PermissionDenied, "no Store %s declares a member %s in cluster %s", store, member, cluster)
 	case owned == nil || !declared.Spec.HasKeepers():
 		return fence.Task{}, status.Errorf(codes.NotFound, "the members of store %s have no keepers", store)
@@ -150,7 +149,7 @@ var taskActions = map[switchover.Action]fence.Action{
 // taskOf combines a Store's spec with its order. A store without an order has the standing order Open, with the token 0. That order names the
 // primary in the ownership state, because an edit of spec.primary moves nothing.
 func taskOf(declared *v1alpha1.Store, owned *switchover.Store, member string) fence.Task {
-	spec := &declared.Spec
+	spec := &declared.InForce().Spec
 	task := fence.Task{
 		Order: fence.Order{Store: declared.Name, Action: fence.Open, Member: owned.Primary},
 		Self:  member, Driver: spec.Driver(), Acknowledgements: spec.AcknowledgementsNeeded(), HoldsPermit: spec.HoldsPermit,
@@ -164,7 +163,11 @@ func taskOf(declared *v1alpha1.Store, owned *switchover.Store, member string) fe
 			Step: o.Step, Position: fence.Position{Epoch: o.Position.Epoch, Index: o.Position.Index},
 		}
 	}
-	for _, m := range spec.Members {
+	members := spec.Members
+	if spec.IsElastic(member) { // it has not joined, so only its own task lists it, and no primary waits for it
+		members = spec.AllMembers()
+	}
+	for _, m := range members {
 		if _, database := m.Driver(); database != nil {
 			task.Members = append(task.Members, fence.Member{Name: m.Center, Address: database.Address})
 		}

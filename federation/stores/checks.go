@@ -24,6 +24,7 @@ const (
 	checkClocks    = "clocks"        // the members' clocks agree
 	checkEqual     = "equalSettings" // the settings that must agree are the same at all members
 	checkDrill     = "drill"         // the primary has moved recently
+	checkElastic   = "elastic"       // an elastic member that has not joined follows the primary
 	checkProof     = "proof"         // a Disaster can prove that the old primary is closed
 )
 
@@ -127,7 +128,7 @@ func (c checker) lossLimit(member string, lag answers.StoreLag, verb string) ans
 
 // ofStore returns the checks that are about no single member.
 func (c checker) ofStore() []answers.StoreCheck {
-	return slices.Concat(c.instances(), c.writers(), c.enoughMembers(), c.degraded(), c.clocks(), c.drill())
+	return slices.Concat(c.instances(), c.writers(), c.enoughMembers(), c.degraded(), c.clocks(), c.drill(), c.elastic())
 }
 
 // centers returns the centers of the members that match.

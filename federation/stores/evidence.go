@@ -28,9 +28,12 @@ const (
 
 // Evidence is everything that one server knows about a Store at one time. Nothing that it points to may be changed.
 type Evidence struct {
+	// Store has the members in force.
 	Store *v1alpha1.Store
 	// Members are in the order of the spec.
 	Members []Member
+	// Elastic is the elastic member while it has not joined, or nil.
+	Elastic *Member
 	// Moves are the switchovers of the store that have begun, the oldest first.
 	Moves []Move
 	// Now is the time by the server's clock.

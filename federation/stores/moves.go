@@ -19,6 +19,7 @@ import (
 
 // Moves returns what the last switchovers did to a store, the newest first. It includes deleted Switchovers that a keeper remembers.
 func Moves(e Evidence) []answers.StoreMove {
+	e = e.withElastic()
 	var all []answers.StoreMove
 	for _, m := range e.Moves {
 		all = append(all, Measure(e, m))
@@ -31,6 +32,7 @@ func Moves(e Evidence) []answers.StoreMove {
 
 // Measure returns what one switchover did to a store. Keepers forget old moves, so it starts from the switchover's status.measured.
 func Measure(e Evidence, m Move) answers.StoreMove {
+	e = e.withElastic() // a retired member may have been the primary
 	out := answers.StoreMove{
 		Store: m.Store, Switchover: m.Name, Mode: string(m.Spec.Mode), Phase: string(m.Status.Phase), From: m.Primary, To: m.ToPrimary,
 		Time: m.began().UTC(),

@@ -78,9 +78,11 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 	defer w.mu.Unlock()
 	kept := make(map[memberKey]*watched, len(w.members))
 	for s := range declared.Stores() {
-		e := Evidence{Store: s, Now: now, Members: make([]Member, len(s.Spec.Members))}
+		s = s.InForce()
+		members := s.Spec.AllMembers()
+		e := Evidence{Store: s, Now: now, Members: make([]Member, len(members))}
 		var primary *watched // set if the primary has new findings
-		for i, spec := range s.Spec.Members {
+		for i, spec := range members {
 			m := &e.Members[i]
 			m.StoreMember = spec
 			log, ok := feeds.Get(model.ReportsFeed(spec.Cluster))
@@ -112,6 +114,9 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 		}
 		if primary != nil && s.Status.State == v1alpha1.StoreOpen && e.member(s.Status.Primary).state() == answers.MemberOpen {
 			primary.standbyLags = standbyLags(e)
+		}
+		if n := len(s.Spec.Members); n < len(members) {
+			e.Members, e.Elastic = e.Members[:n:n], &e.Members[n]
 		}
 		all = append(all, e)
 	}

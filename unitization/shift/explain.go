@@ -24,10 +24,11 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 		out.Moves = append(out.Moves, fmt.Sprintf("shards %d to %d of %s: from %s to %s", m.From, m.To, m.Unitization,
 			strings.Join(m.Cells, "+"), strings.Join(m.ToCells, "+")))
 	}
+	r := newRun(o, seen)
+	r.explainStores(&out)
 	if o.Status.Phase.Ended() {
 		return out
 	}
-	r := newRun(o, seen)
 	r.plan() // before the start, this finds the centers that have calls now
 	loads := r.atPeak(r.atGoal())
 	for _, spec := range r.spec.Services {
@@ -54,7 +55,7 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 		out.Checks = append(out.Checks, answers.ShiftCheck{Check: DescribeCheck(o.Spec.Checks[i]), Answer: string(verdict.Is), Why: verdict.Why})
 	}
 	if o.Status.Phase != v1alpha1.ShiftReturning {
-		out.Warnings, out.Problems = append(r.warnings(), out.Warnings...), r.problems()
+		out.Warnings, out.Problems = append(r.warnings(), out.Warnings...), append(r.problems(), out.Problems...)
 	}
 	explainProposal(&out, o, seen)
 	return out

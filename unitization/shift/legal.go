@@ -17,7 +17,15 @@ import (
 
 // Hash identifies a spec and the shards that it moves. It has 32 hexadecimal digits.
 func Hash(spec *v1alpha1.TrafficShiftSpec, plan []v1alpha1.PlannedMove) string {
+	return HashWithStores(spec, plan, nil)
+}
+
+// HashWithStores is like Hash, and also covers the primaries that move. Without any, it equals Hash.
+func HashWithStores(spec *v1alpha1.TrafficShiftSpec, plan []v1alpha1.PlannedMove, stores []v1alpha1.PlannedStore) string {
 	h := sha256.New()
+	for _, p := range stores {
+		fmt.Fprintf(h, "%q from %q to %q\n", p.Store, p.Primary, p.ToPrimary)
+	}
 	_ = json.NewEncoder(h).Encode([]any{spec, append([]v1alpha1.PlannedMove{}, plan...)}) // these types can always be encoded
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
@@ -46,6 +54,10 @@ func Legal(o *v1alpha1.TrafficShift, next *v1alpha1.ShiftState, at time.Time) er
 		return errors.New("the message is too long, or forced has changed")
 	case !next.Phase.Running() && (len(next.Services) > 0 || steers(now) || now.Shards.Moved != "" || now.Shards.Switchover != ""):
 		return fmt.Errorf("in phase %s, everything must be back", next.Phase)
+	case !next.Phase.Running() && !next.Forced && len(now.Joined)+len(next.Joined) > 0:
+		return fmt.Errorf("in phase %s, the elastic members must be retired", next.Phase)
+	case starts && !slices.Equal(now.Joined, next.Joined):
+		return errors.New("no member can join or retire in the step that begins a switchover")
 	case (begins || next.Forced) && steers(next):
 		return errors.New("there can be no weights or drops at the start, or after an end by force")
 	case starts && (now.Shards.Switchover != "" || next.Phase != phaseOfMove(now)):

@@ -124,7 +124,7 @@ func (r *run) begin() Decision {
 	case planned || now.Before(start):
 		return Decision{}
 	case r.seen.Shift != "":
-		return waits(fmt.Sprintf("traffic shift %s still moves one of the services", r.seen.Shift))
+		return waits(fmt.Sprintf("traffic shift %s still moves one of the services or stores", r.seen.Shift))
 	}
 	r.plan()
 	return r.commit(v1alpha1.ShiftPreparing, "autoscalers get the planned load")
@@ -183,10 +183,14 @@ func (r *run) replan() Decision {
 	return r.commit(r.state.Phase, r.state.Message)
 }
 
-// finish ends a returning shift once weights, drops and shards are back.
+// finish ends a returning shift once weights, drops, shards and primaries are back.
 func (r *run) finish() Decision {
 	if r.state.Shards.Moved != "" || r.state.Shards.Switchover != "" {
 		return r.moveBack()
+	}
+	stores := r.releaseStores()
+	if stores.State != nil {
+		return stores
 	}
 	if _, stays := r.takeBack(); stays != "" {
 		return waits(fmt.Sprintf("the rest of the weights stays: %s. Add instances, or run `pentad shift end %s --force`", stays, r.shift.Name))
@@ -201,17 +205,22 @@ func (r *run) finish() Decision {
 			return waits(fmt.Sprintf("%s drops calls until it is known to have room for them, or for %s after the end", shifted.Name, Grace))
 		}
 	}
+	if stores.Waits != "" {
+		return stores
+	}
 	if !r.seen.InForce && r.seen.Age < lastWatch {
 		return waits("not all relays have the last step yet")
 	}
-	if r.state.Forced {
-		return r.commit(v1alpha1.ShiftDone, "it was ended by force: the weights are back, and the shards are where they were then")
+	said, left := "everything is back", r.storesLeft()
+	switch why := r.unserved(); {
+	case r.state.Forced:
+		said = "it was ended by force: the weights are back, and the shards are where they were then"
+	case !r.seen.InForce:
+		said = "everything is taken back, but not all relays have confirmed it: their data planes may still have weights and drops"
+	case why != "":
+		said = "everything is taken back, but data planes may still have weights and drops: " + why
+	case len(left) > 0:
+		said = "the weights and the shards are back"
 	}
-	if !r.seen.InForce {
-		return r.commit(v1alpha1.ShiftDone, "everything is taken back, but not all relays have confirmed it: their data planes may still have weights and drops")
-	}
-	if why := r.unserved(); why != "" {
-		return r.commit(v1alpha1.ShiftDone, "everything is taken back, but data planes may still have weights and drops: "+why)
-	}
-	return r.commit(v1alpha1.ShiftDone, "everything is back")
+	return r.commit(v1alpha1.ShiftDone, strings.Join(append([]string{said}, left...), "; "))
 }

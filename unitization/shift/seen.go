@@ -31,6 +31,8 @@ type Others struct {
 	Switchover string
 	// Unmovable is why the shift's next switchover would be refused.
 	Unmovable string
+	// Stores has an entry for each store in status.storePlan.
+	Stores map[string]Store
 }
 
 // Service is what a server knows about a service.

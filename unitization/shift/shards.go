@@ -1,6 +1,7 @@
 package shift
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -152,7 +153,7 @@ func (r *run) moveOut() Decision {
 	case !allShards(r.shift.Status.Plan, r.seen.Ownership, isHome):
 		return waits("the shards are not where the approved plan found them: move them there, or end this shift and create another one")
 	}
-	if why := r.unwatched(); why != "" {
+	if why := cmp.Or(r.storesUnready(), r.unwatched()); why != "" {
 		return waits(why)
 	}
 	after := r.present()
@@ -163,6 +164,11 @@ func (r *run) moveOut() Decision {
 	}
 	if lacking := r.shortages(r.present(), after); len(lacking) > 0 {
 		return waits(r.describe(lacking[0]))
+	}
+	if r.seen.Unmovable == "" { // commits depend on an elastic member no earlier than they must
+		if d := r.join(); d.State != nil {
+			return d
+		}
 	}
 	return r.startSwitchover("out")
 }
@@ -193,6 +199,9 @@ func (r *run) moveBack() Decision {
 		if _, all := back(s.arrival(nil), before, demand, s.carries()); !all {
 			return waits(fmt.Sprintf("the old centers of %s lack instances for %.0f calls/s: add some, or %s", spec.Name, demand, byHand))
 		}
+	}
+	if why := r.storesStuck(); why != "" {
+		return waits(why)
 	}
 	return r.startSwitchover("back")
 }

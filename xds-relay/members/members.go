@@ -53,7 +53,7 @@ func (s *server) Get(ctx context.Context, r *memberspb.GetRequest) (*memberspb.G
 	if shadow := store.Spec.Shadow; shadow != nil {
 		answer.Shadow = &memberspb.Shadow{Database: shadow.Database, Address: shadow.Address}
 	}
-	for _, member := range store.Spec.Members {
+	for _, member := range store.Spec.AllMembers() {
 		driver, database := member.Driver()
 		if database == nil {
 			return nil, status.Errorf(codes.FailedPrecondition, "the Store %s has the driver %s, which declares no addresses of databases", record.Key, driver)

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/unitization/shift"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -71,6 +72,8 @@ type Effects struct {
 	Aborts []switchover.Abort
 	// Drains has the new drain of each named Center. Nil undrains it.
 	Drains map[string]*v1alpha1.Drain
+	// Joins says for each named Store whether its elastic member is a full member.
+	Joins map[string]bool
 	// Statuses are copies of other objects of kinds that act, with a new status. These changes have no further effects.
 	Statuses []v1alpha1.Object
 }
@@ -147,6 +150,8 @@ type Env struct {
 	Obstacle func([]v1alpha1.PlannedMove) string
 	// Precheck returns the red checks that would stop the approval of a planned Switchover, or an empty string. It may be nil.
 	Precheck func(*v1alpha1.Switchover) string
+	// Stores returns what the keepers' findings mean for the primaries that a shift moves, by store. It may be nil.
+	Stores func(v1alpha1.Lookup, []v1alpha1.PlannedStore) map[string]shift.Store
 	// Readiness says what a plan would do if its place died now.
 	Readiness func(View, *v1alpha1.RecoveryPlan) answers.Readiness
 }

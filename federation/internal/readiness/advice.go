@@ -11,6 +11,7 @@ import (
 func disaster(lookup v1alpha1.Lookup, plan *v1alpha1.RecoveryPlan) v1alpha1.RecoverySpec {
 	spec, centers := v1alpha1.RecoverySpec{Plan: plan.Name, Mode: v1alpha1.SwitchoverDisaster}, plan.Spec.Evacuate.Centers(lookup)
 	for s := range lookup.Stores() {
+		s = s.InForce()
 		left := slices.DeleteFunc(slices.Clone(s.Spec.Members), func(m v1alpha1.StoreMember) bool { return slices.Contains(centers, m.Center) })
 		if len(left) > 0 && len(left) <= s.Spec.AcknowledgementsNeeded() && s.Spec.CanRunWithoutStandby() {
 			spec.WithoutStandby = append(spec.WithoutStandby, s.Name)
@@ -23,7 +24,7 @@ func disaster(lookup v1alpha1.Lookup, plan *v1alpha1.RecoveryPlan) v1alpha1.Reco
 // mayLose reports whether the survivors may lack writes that the primary has acknowledged. Either member of a pair has them all.
 func mayLose(s *v1alpha1.Store, spec v1alpha1.RecoverySpec) bool {
 	return s.Spec.Replication != v1alpha1.ReplicationSynchronous || s.Status.Degraded != "" ||
-		len(s.Spec.Members) > 2 && slices.Contains(spec.WithoutStandby, s.Name)
+		len(s.InForce().Spec.Members) > 2 && slices.Contains(spec.WithoutStandby, s.Name)
 }
 
 // Advice says how to leave some dead centers with a plan, and what that leaves behind, in the words of recovery.LeftBehind. dead is sorted, and

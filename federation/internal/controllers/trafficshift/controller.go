@@ -34,7 +34,7 @@ const (
 
 // Kind is the behaviour of TrafficShifts. It needs no Watches or Report: load changes all the time, so it asks to be called again.
 var Kind = contract.Kind[*v1alpha1.TrafficShift]{
-	Admit: admit, Step: step, Own: own, Act: act, Approve: approveForOwner, Records: records, Open: open,
+	Admit: admit, Step: step, Own: own, Act: act, Effects: effects, Approve: approveForOwner, Records: records, Open: open,
 	Owns: map[string]contract.Fate{v1alpha1.KindSwitchover: contract.Orphaned},
 }
 
@@ -175,7 +175,7 @@ func (c *reconciler) reconcile(_ context.Context, r contract.Request[*v1alpha1.T
 	case c.stepped:
 		result.Status = &v1alpha1.TrafficShiftStatus{ShiftState: *d.State}
 		if name := startedBy(o, d.State); name != "" {
-			created := &v1alpha1.Switchover{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: SwitchoverSpec(r.View, nextMoves(o))}
+			created := &v1alpha1.Switchover{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: nextSwitchover(r.View, o)}
 			created.Spec.Deadline = new(metav1.NewTime(r.Now.Add(shift.SwitchoverDeadline)))
 			result.Owned = []v1alpha1.Object{created}
 		}

@@ -31,7 +31,10 @@ func admit(v contract.View, o, old *v1alpha1.TrafficShift, at time.Time) field.E
 		return errs
 	}
 	plan, errs := Plan(v, o.Spec.Moves)
-	o.Status.Plan, o.Status.PlanHash = plan, shift.Hash(&o.Spec, plan)
+	if len(errs) == 0 {
+		o.Status.StorePlan, errs = planStores(v, o.Spec.Moves, plan)
+	}
+	o.Status.Plan, o.Status.PlanHash = plan, shift.HashWithStores(&o.Spec, plan, o.Status.StorePlan)
 	o.Status.TriesQueries = v1alpha1.EstateLevel(v.Lookup()) >= contract.Level &&
 		slices.ContainsFunc(o.Spec.Checks, func(c v1alpha1.ShiftCheck) bool { return c.Query != "" })
 	return append(errs, change(o, v1alpha1.ShiftState{Phase: v1alpha1.ShiftPlanned, Message: "the plan waits for approval"}, at, true)...)
@@ -72,14 +75,8 @@ func Plan(v contract.View, moves []v1alpha1.Move) ([]v1alpha1.PlannedMove, field
 func SwitchoverSpec(v contract.View, moves []v1alpha1.Move) v1alpha1.SwitchoverSpec {
 	spec := v1alpha1.SwitchoverSpec{Mode: v1alpha1.SwitchoverPlanned, Moves: slices.Clone(moves)}
 	for i, move := range moves {
-		units, ok := v.Lookup().Unitization(move.Unitization)
-		if !ok {
-			continue
-		}
-		for _, unit := range units.Spec.Units {
-			if store := v.Ownership().Stores[unit.Store]; unit.Name == move.Unit && store != nil {
-				spec.Moves[i].ToPrimary = store.Primary
-			}
+		if store := v.Ownership().Stores[storeOf(v.Lookup(), move)]; store != nil {
+			spec.Moves[i].ToPrimary = store.Primary
 		}
 	}
 	return spec
@@ -117,6 +114,9 @@ func step(v contract.View, o *v1alpha1.TrafficShift, s contract.Step[*v1alpha1.T
 	if other := Rival(v.Lookup(), o); err == nil && other != "" && next.Phase.Running() {
 		err = fmt.Errorf("traffic shift %s moves one of the services", other)
 	}
+	if err == nil {
+		err = checkJoins(v, o, &next)
+	}
 	var want []string
 	if name := startedBy(o, &next); name != "" {
 		want = []string{name}
@@ -138,12 +138,12 @@ func startedBy(o *v1alpha1.TrafficShift, next *v1alpha1.ShiftState) string {
 	return next.Shards.Switchover
 }
 
-// Rival returns the name of another running shift that steers one of a shift's services, or an empty string.
+// Rival returns the name of another running shift that moves one of a shift's services or primaries, or an empty string.
 func Rival(declared v1alpha1.Lookup, o *v1alpha1.TrafficShift) string {
 	for other := range v1alpha1.ShiftsOf(declared) {
 		if other.Name != o.Name && other.Status.Phase.Running() && slices.ContainsFunc(o.Spec.Services, func(s v1alpha1.ShiftService) bool {
 			_, shared := other.Spec.Service(s.Name)
-			return shared
+			return shared || o.Status.SharedStore(&other.Status) != ""
 		}) {
 			return other.Name
 		}
@@ -151,16 +151,25 @@ func Rival(declared v1alpha1.Lookup, o *v1alpha1.TrafficShift) string {
 	return ""
 }
 
-// own approves a switchover of a shift. The approval of the shift covers it only if it moves exactly the planned shards, out or back.
-func own(_ contract.View, o *v1alpha1.TrafficShift, owned v1alpha1.Object) (string, field.ErrorList) {
+// own approves a switchover of a shift. The approval of the shift covers it only if it moves exactly the planned shards and primaries, out or back.
+func own(v contract.View, o *v1alpha1.TrafficShift, owned v1alpha1.Object) (string, field.ErrorList) {
 	s, approved := owned.(*v1alpha1.Switchover), slices.Clone(o.Status.Plan)
 	if o.Status.Shards.Moved != "" {
 		for i, m := range approved {
 			approved[i].Unit, approved[i].Cells, approved[i].ToUnit, approved[i].ToCells = m.ToUnit, m.ToCells, m.Unit, m.Cells
 		}
 	}
-	if s.Spec.Mode == v1alpha1.SwitchoverDisaster || len(s.Status.StorePlan) > 0 || !apiequality.Semantic.DeepEqual(s.Status.Plan, approved) {
-		return "", field.ErrorList{field.Invalid(field.NewPath("switchover"), s.Name, "must move exactly the shards in status.plan, and no store")}
+	moved := s.Status.Plan
+	if len(s.Status.StorePlan) > 0 {
+		moved = withoutKept(moved)
+	}
+	if s.Spec.Mode == v1alpha1.SwitchoverDisaster || !slices.Equal(s.Status.StorePlan, shift.Primaries(o, v.Ownership())) ||
+		!apiequality.Semantic.DeepEqual(moved, approved) {
+		why := "must move exactly the shards in status.plan, and no store" // snapshots keep refusals, so this released text stays
+		if len(o.Status.StorePlan) > 0 {
+			why += " except as status.storePlan says"
+		}
+		return "", field.ErrorList{field.Invalid(field.NewPath("switchover"), s.Name, why)}
 	}
 	return o.Status.ApprovedBy + " (traffic shift " + o.Name + ")", nil
 }
@@ -217,6 +226,11 @@ func approve(v contract.View, o *v1alpha1.TrafficShift, hash string, a contract.
 	}
 	if !apiequality.Semantic.DeepEqual(plan, o.Status.Plan) {
 		return field.ErrorList{field.Invalid(path, hash, "is outdated, because the shards have other owners now: delete the shift, and create it again")}
+	}
+	if stores, errs := planStores(v, o.Spec.Moves, plan); len(errs) > 0 {
+		return errs
+	} else if !slices.Equal(stores, o.Status.StorePlan) {
+		return field.ErrorList{field.Invalid(path, hash, "is outdated, because a store has another primary now: delete the shift, and create it again")}
 	}
 	return change(o, v1alpha1.ShiftState{Phase: v1alpha1.ShiftScheduled, Message: shift.Shorten("approved by " + a.By)}, a.At, true)
 }

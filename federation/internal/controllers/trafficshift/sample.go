@@ -219,7 +219,7 @@ func Report(feeds *feed.Set, cluster, name, uid string) *modelpb.ShiftReport {
 
 // others returns what other shifts and switchovers mean for a shift.
 func (s *sampler) others(view contract.View, o *v1alpha1.TrafficShift) shift.Others {
-	found := shift.Others{Ownership: view.Ownership(), Shift: Rival(view.Lookup(), o)}
+	found := shift.Others{Ownership: view.Ownership(), Shift: Rival(view.Lookup(), o), Stores: s.stores(view, o)}
 	for other := range view.Lookup().Switchovers() {
 		urgent := other.Status.Phase == v1alpha1.PhasePlanned && other.Spec.Mode == v1alpha1.SwitchoverDisaster && !other.Spec.DryRun &&
 			time.Now().Before(view.Deadline(other))
@@ -227,8 +227,8 @@ func (s *sampler) others(view contract.View, o *v1alpha1.TrafficShift) shift.Oth
 			found.Switchover = other.Name
 		}
 	}
-	if plan, errs := Plan(view, nextMoves(o)); len(errs) > 0 {
-		found.Unmovable = errs[0].ErrorBody()
+	if plan, why := nextPlan(view, o); why != "" {
+		found.Unmovable = why
 	} else if len(plan) > 0 && s.cfg.Obstacle != nil { // the shift approves its own switchovers, so the API's precheck doesn't see them
 		found.Unmovable = s.cfg.Obstacle(plan)
 	}

@@ -69,6 +69,8 @@ type Options struct {
 	PrimaryAt string
 	// Acknowledgements is the number of standbys that a commit waits for. With 0, the group is asynchronous.
 	Acknowledgements int
+	// Unlisted is how many of the last members acknowledge no commits.
+	Unlisted int
 	// SQL has statements that AppUser runs in AppDatabase before the members are copied. It may be empty, and must have no comments.
 	SQL string
 	// Archive gives all members an archive_command and a restore_command for one shared WAL archive, Group.Archive.
@@ -207,8 +209,9 @@ func (t *Template) Create(o Options) (*Group, error) {
 			files["data/postgresql.auto.conf"] = fmt.Sprintf(
 				"primary_conninfo = 'host=127.0.0.1 port=%s user=pentad password=%s application_name=%s_0'\n", primary, t.rolePassword, name)
 		} else if o.Acknowledgements > 0 {
+			listed := o.Members[1 : len(o.Members)-o.Unlisted]
 			files["data/postgresql.auto.conf"] = fmt.Sprintf(
-				"synchronous_standby_names = 'ANY %d (\"%s_0\")'\n", o.Acknowledgements, strings.Join(slices.Sorted(slices.Values(o.Members[1:])), `_0", "`))
+				"synchronous_standby_names = 'ANY %d (\"%s_0\")'\n", o.Acknowledgements, strings.Join(slices.Sorted(slices.Values(listed)), `_0", "`))
 		}
 		if err := t.copyTo(home, files); err != nil {
 			return nil, fmt.Errorf("create member %s: %w", name, err)
@@ -226,6 +229,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("%d addresses for %d members: give one for each member, or none", len(o.Addresses), len(o.Members))
 	case o.Acknowledgements < 0 || o.Acknowledgements >= len(o.Members):
 		return fmt.Errorf("acknowledgements: %d must be 0 to %d", o.Acknowledgements, len(o.Members)-1)
+	case o.Unlisted < 0 || o.Unlisted >= len(o.Members)-o.Acknowledgements:
+		return fmt.Errorf("unlisted: %d must be 0 to %d", o.Unlisted, len(o.Members)-o.Acknowledgements-1)
 	}
 	for _, name := range o.Members {
 		if !memberName.MatchString(name) {
