@@ -27,6 +27,9 @@ import (
 	"pentad.dev/pentad/internal/mark"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
+	"pentad.dev/pentad/unitization/guard"
+	"pentad.dev/pentad/unitization/permit/permitpb"
+	"pentad.dev/pentad/unitization/permit/stream"
 )
 
 // testedShop has an agent and a relay, and reports real calls to one instance of orders.
@@ -127,7 +130,7 @@ func (p *testedShop) await(text string) *answers.LoadTest {
 func (p *testedShop) stops(want string, cause func() (undo func())) {
 	p.t.Helper()
 	got := ""
-	for attempt := 0; attempt < 3; attempt++ {
+	for attempt := range 3 {
 		if attempt > 0 {
 			p.begin()
 		}
@@ -136,15 +139,17 @@ func (p *testedShop) stops(want string, cause func() (undo func())) {
 			time.Sleep(50 * time.Millisecond)
 			a, err := p.tests.Heartbeat(p.t.Context(), p.name, p.credential)
 			opened = err == nil && a.Open
+			if err == nil && a.Waits != got {
+				got = a.Waits
+				p.t.Log(got)
+			}
 			return opened || err == nil && a.Reason != ""
 		})
 		undo := func() {}
 		if opened {
 			undo = cause()
 		}
-		began := time.Now()
 		p.await(" Stopp")
-		p.t.Logf("stopped after %s: %s", time.Since(began), want)
 		undo()
 		a := p.await(" Stopped")
 		if got = a.Reason + ": " + a.Message; opened && strings.Contains(got, want) {
@@ -200,6 +205,36 @@ func TestALoadTestStopsWhenACheckTurnsBad(t *testing.T) {
 		p.failing.Store(30)
 		return func() { p.failing.Store(0) }
 	})
+}
+
+func TestALoadTestRunsOnlyWhileAllGuardsCheckMarks(t *testing.T) {
+	t.Parallel()
+	p := newTestedShop(t, 1)
+	u := users(5 * time.Second)
+	u.Spec.Units = []v1alpha1.Unit{{Name: "rz01", Shards: []v1alpha1.ShardRange{{To: 9}}, Cells: []v1alpha1.Cell{{Center: "s1"}}}}
+	u.Spec.ReservedKeys = &v1alpha1.ReservedKeys{Prefix: "99", Length: 12}
+	create(t, p.api.Unitizations(), u)
+	p.begin() // spec.unguarded lists orders, which must not exempt it
+	p.await("guards report the test for 0 of 1 ready instances")
+	cells, workload := []string{"rz01.s1"}, "cell/rz01.s1"
+	g, err := guard.New(guard.Config{Cells: cells, Service: "orders", Name: "new", Center: "s1", Log: p.log, Relays: []stream.Peer{{
+		Name: "one", Address: p.relay.Listen.GRPC, TLS: p.source(identity.RoleWorkload, workload).Client(identity.RoleRelay),
+	}}})
+	check(t, err)
+	stopGuard := p.start("guard", g.Run)
+	p.stops(`Unsafe: guard "old" in cell rz01.s1 doesn't check marks`, func() func() {
+		ctx, cancel := context.WithCancel(t.Context())
+		old, err := permitpb.NewPermitsClient(p.dialRelay(workload)).Hold(ctx)
+		check(t, err)
+		check(t, old.Send(&permitpb.HoldRequest{Message: &permitpb.HoldRequest_Open{Open: &permitpb.Open{
+			Session: "3f2b8c1e-7a4d-4e09-b5c6-0d91e8a7f234", Holder: permitpb.Holder_HOLDER_GUARD, Name: "old", Center: "s1", Cells: cells,
+		}}}))
+		check(t, old.Send(&permitpb.HoldRequest{Message: &permitpb.HoldRequest_Ask{Ask: &permitpb.Ask{Number: 1}}}))
+		return cancel
+	})
+	stopGuard()
+	p.begin()
+	p.await("0 of 1 ready instances") // the relay has forgotten both
 }
 
 func TestALoadTestNeedsTwoApproversAndNoFreeze(t *testing.T) {
