@@ -17,6 +17,9 @@ func TestMistakesInLoadTestsAndTheirDeclarationsAreNamed(t *testing.T) {
 	shadowed := func(shadow StoreShadow) Object {
 		s := store("db", "hz-a")
 		s.Spec.Shadow = &shadow
+		if shadow.Address == "elastic:5432" {
+			s.Spec.ElasticMember = &StoreMember{Center: "sz-a", Cluster: "sz-a-vm", Postgres: &DatabaseDriver{Address: shadow.Address, Keeper: "elastic:7450"}}
+		}
 		return s
 	}
 	test := &LoadTest{Spec: LoadTestSpec{Services: []string{"a", "a"}, CredentialSHA256: "secret"}}
@@ -37,6 +40,7 @@ func TestMistakesInLoadTestsAndTheirDeclarationsAreNamed(t *testing.T) {
 		{shadowed(StoreShadow{Database: "orders_shadow"}), ""},
 		{shadowed(StoreShadow{}), "spec.shadow.database"},
 		{shadowed(StoreShadow{Address: "app:secret@db:5432"}), "spec.shadow.address"},
+		{shadowed(StoreShadow{Address: "elastic:5432"}), "is a member of the store"},
 		{test, "spec.services[1]"}, {test, "spec.checks"}, {test, "spec.maxDuration"}, {test, "spec.credentialSHA256"},
 		{measured, "measured.at"}, {measured, "measured.release"},
 	} {

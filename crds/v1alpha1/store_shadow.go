@@ -30,8 +30,8 @@ func validateShadow(path *field.Path, spec *StoreSpec) (errs field.ErrorList) {
 		errs = append(errs, field.Invalid(path.Child("address"), withoutUser(s.Address),
 			"must be host:port in lower case, without a scheme or a user, such as shadow.example.com:5432"))
 	}
-	for i := range spec.Members {
-		if _, database := spec.Members[i].Driver(); database != nil && s.Address != "" && database.Address == s.Address {
+	for _, member := range spec.AllMembers() {
+		if _, database := member.Driver(); database != nil && s.Address != "" && database.Address == s.Address {
 			errs = append(errs, field.Invalid(path.Child("address"), withoutUser(s.Address), "is a member of the store: for a shadow at the primary, set only database"))
 		}
 	}
