@@ -41,6 +41,9 @@ func TestTheGuideShowsWhatExplainWritesForItsShift(t *testing.T) {
 	found := shift.Explain(o, shift.Seen{
 		Now: o.Starts().Add(-time.Hour), Services: map[string]*shift.Service{"catalog": catalog}, Checks: make([]shift.Verdict, len(o.Spec.Checks)),
 	})
+	// These come from the policy and from the agents, which only a server has.
+	found.Services[0].Capacity = "120 calls/s for each instance, not measured"
+	found.Checks[1].Answer, found.Checks[1].Why = "good", "the query gives 0.99 in sh-a, 0.99 in sh-b, 0.99 in sz-a"
 	var out bytes.Buffer
 	if err := writeShift(&out, &found); err != nil || !bytes.Contains(guide, out.Bytes()) {
 		t.Errorf("docs/guides/traffic/sale.md must show this (%v):\n%s", err, &out)
