@@ -163,7 +163,7 @@ func eightUnits(b *testing.B, class render.Class, at netip.AddrPort) *feed.Log {
 	for i := range 8 {
 		cell := &catalog.Cell{Name: fmt.Sprintf("rz%d.%s", i, center), Unit: fmt.Sprint("rz", i), Center: center, Region: "hangzhou", Clusters: orders.Clusters}
 		orders.Units.Cells = append(orders.Units.Cells, cell)
-		orders.Units.Ranges = append(orders.Units.Ranges, catalog.Range{From: 10 * i, To: 10*i + 9, Cells: []string{cell.Name}})
+		orders.Units.Ranges = append(orders.Units.Ranges, catalog.Range{From: 10 * i, To: 10*i + 9, Unit: cell.Unit, Cells: []string{cell.Name}})
 	}
 	users := &v1alpha1.UnitizationSpec{Shards: 80, Key: &v1alpha1.ShardingKey{Header: "x-user-id", Function: v1alpha1.KeyModulo}}
 	for i := range v1alpha1.MaxOverrides {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -110,5 +111,21 @@ func TestAnotherRelayLearnsFromWhatTheClientHas(t *testing.T) {
 	expect(t, c.settle(t), "CDS a2=new", shortType(ScopeType))
 	if sets := first.table.shelf("calls").sets; len(sets) > 0 {
 		t.Errorf("the first relay keeps %d subscriptions of the ended stream", len(sets))
+	}
+}
+
+func TestUsedServicesThatDoNotExistTakeLimitedMemory(t *testing.T) {
+	r := demandRelay(t)
+	c := onDemand(t, r)
+	r.table.demand.Service = func(name string) string { return name }
+	c.core.budget = (&budgets{bytes: 1 << 20, backlog: 1 << 10}).of("web")
+	for i := range 1000 {
+		name := fmt.Sprint("uses/nosuch-", i)
+		c.subscribe(ClusterType, name)
+		c.unsubscribe(ClusterType, name)
+		c.settle(t)
+	}
+	if err := c.core.checkBacklog(0); err == nil {
+		t.Error("the stream goes on beyond its budget")
 	}
 }
