@@ -263,3 +263,22 @@ func TestKubectlAndUnits(t *testing.T) {
 	k.run("delete so evacuate-hangzhou", 1, "is in phase Approved and holds locks")
 	k.run("delete uz users", 1, `switchover "evacuate-hangzhou" moves its shards now`)
 }
+
+func TestKubectlWarnsOfCalleesAndMirrorsThatNoClusterExports(t *testing.T) {
+	e := newEstate(t, 1)
+	e.raiseTo(4)
+	s := serve(t, newAuthority(t), e.members[0], func(c *Config) {
+		c.Exported = func(service string) bool { return service == "orders.shop" }
+	})
+	k := newKubectl(t, s, s)
+	apply := func(spec string, status int, want ...string) {
+		t.Helper()
+		k.write("web.yaml", "apiVersion: pentad.dev/v1alpha1\nkind: ServicePolicy\nmetadata: {name: web}\nspec: {service: web, "+spec+"}\n")
+		k.run("apply --warnings-as-errors -f web.yaml", status, want...)
+	}
+	apply("calls: [orders]", 1, `spec.calls: no cluster exports "orders"`, "created")
+	apply("calls: [orders.shop, orders]", 0) // only a new name gets a warning
+	apply("routes: [{mirror: {lane: blue, percent: 1}}]", 0)
+	apply("routes: [{mirror: {service: orders.shop, percent: 1}}]", 0)
+	apply("routes: [{mirror: {service: copy, percent: 1}}]", 1, `spec.routes[0].mirror.service: no cluster exports "copy"`, "configured")
+}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -30,7 +31,7 @@ func (r references) sizeRefusals(object, old v1alpha1.Object, declared v1alpha1.
 	return r.planes.CheckSize(object, old, declared)
 }
 
-// policyWarnings returns what a change adds to the conditions Supported and TimeoutsFit of a policy.
+// policyWarnings returns what a change adds to the conditions Supported and TimeoutsFit of a policy, and the unknown services that it adds.
 func (r references) policyWarnings(object, old v1alpha1.Object) []string {
 	policy, ok := object.(*v1alpha1.ServicePolicy)
 	if !ok {
@@ -38,13 +39,32 @@ func (r references) policyWarnings(object, old v1alpha1.Object) []string {
 	}
 	review := v1alpha1.NewPolicyReview(r.lookup(), r.planes)
 	notes := func(p *v1alpha1.ServicePolicy) []string {
-		return slices.Concat(review.Gaps(&p.Spec), review.SlowerCallees(&p.Spec))
+		return slices.Concat(review.Gaps(&p.Spec), review.SlowerCallees(&p.Spec), r.unknownServices(&p.Spec))
 	}
 	var known []string
 	if was, ok := old.(*v1alpha1.ServicePolicy); ok {
 		known = notes(was)
 	}
 	return slices.DeleteFunc(notes(policy), func(note string) bool { return slices.Contains(known, note) })
+}
+
+// unknownServices returns a warning for each callee and mirror that no cluster exports. A mistyped callee would otherwise show only in an
+// outage: Envoy gets the real one at its first call, as long as a relay answers.
+func (r references) unknownServices(policy *v1alpha1.ServicePolicySpec) (warnings []string) {
+	check := func(path, service, effect string) {
+		if r.exported != nil && !r.exported(service) {
+			warnings = append(warnings, fmt.Sprintf("%s: no cluster exports %q yet, so %s: check the name with `pentad service list`", path, service, effect))
+		}
+	}
+	for _, callee := range policy.Calls {
+		check("spec.calls", callee, "Envoys can't get it in advance")
+	}
+	for i, route := range policy.Routes {
+		if route.Mirror != nil && route.Mirror.Service != "" {
+			check(fmt.Sprintf("spec.routes[%d].mirror.service", i), route.Mirror.Service, "it gets no copies")
+		}
+	}
+	return warnings
 }
 
 // suggestions returns the services of which a name may be a misspelling.

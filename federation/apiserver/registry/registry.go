@@ -132,7 +132,10 @@ func newREST(cfg Config, kind v1alpha1.Descriptor) (*mainREST, error) {
 		Prefix:   "/" + v1alpha1.GroupName + "/" + names.Plural + "/",
 		Resource: v1alpha1.GroupVersion.WithResource(names.Plural),
 	}
-	refs := references{intent: state, permits: cfg.Permits, services: cfg.suggestions, planes: cfg.DataPlanes, precheck: cfg.Precheck, planted: cfg.Planted}
+	refs := references{
+		intent: state, permits: cfg.Permits, services: cfg.suggestions, exported: cfg.Exported,
+		planes: cfg.DataPlanes, precheck: cfg.Precheck, planted: cfg.Planted,
+	}
 	s := strategy{ObjectTyper: cfg.Scheme, NameGenerator: storagenames.SimpleNameGenerator, refs: refs}
 	attrs := func(obj runtime.Object) (labels.Set, fields.Set, error) {
 		object, ok := obj.(v1alpha1.Object)
@@ -170,6 +173,7 @@ type references struct {
 	intent   storage.Intent
 	permits  PermitBound
 	services func(name string) []string
+	exported func(service string) bool // may be nil
 	planes   v1alpha1.DataPlanes
 	precheck Precheck
 	planted  Planted
