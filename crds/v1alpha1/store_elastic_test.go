@@ -23,6 +23,7 @@ func TestAnElasticMemberIsValidatedAndNeedsLevel5(t *testing.T) {
 		"spec.elasticMember.mysql: Forbidden":            func(s *StoreSpec) { s.ElasticMember.MySQL, s.ElasticMember.Postgres = s.ElasticMember.Postgres, nil },
 		"needs the driver postgres":                      func(s *StoreSpec) { s.Members[0].MySQL, s.Members[0].Postgres = s.Members[0].Postgres, nil },
 		"spec.primary: Invalid":                          func(s *StoreSpec) { s.Primary = "cd-a" },
+		"spec.shadow.address: Invalid":                   func(s *StoreSpec) { s.Shadow = &StoreShadow{Database: "shop", Address: "cd:5432"} },
 	} {
 		s := elasticStore()
 		edit(&s.Spec)
