@@ -54,7 +54,7 @@ image: check-go ## build a container image, as an OCI archive in .bin (IMAGE=nam
 demo: build ## run a drill: five centers under traffic, a region that dies, and a report with a verdict
 	@$(PENTAD) drill $(DRILLFLAGS)
 
-drill-sale: build ## run the drill of a sale: a TrafficShift through a bad release, an overload and the death of a region
+drill-sale: build ## run the drill of a sale: a load test, and a TrafficShift through a bad release, an overload and the death of a region
 	@$(PENTAD) drill --story sale $(DRILLFLAGS)
 
 drill-stores: build ## run the drills with real databases: PostgreSQL 15 and 18, MariaDB and MySQL (SHORT=1: their short forms)

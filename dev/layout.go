@@ -280,7 +280,7 @@ func (s *Site) client(spec Spec, place Place, proxy string) error {
 	}
 	if s.sale != nil {
 		config.Deadline.Duration = saleDeadline
-		if config.Sale, err = s.laySaleCalls(place); err != nil {
+		if config.Sale, err = s.laySaleCalls(place, &spec); err != nil {
 			return err
 		}
 	}

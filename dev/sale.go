@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ const (
 	// ElasticUnit is the unit in ElasticPlace. It owns no shards at the baseline, and shares the store of the estate's only unit.
 	ElasticUnit = "rz02"
 
-	saleHost = "sale.pentad.test"
+	saleHost, ordersHost = "sale.pentad.test", "orders.pentad.test"
 	// loadInterval is how often data planes report their calls. It is short, because the whole sale takes only minutes.
 	loadInterval = time.Second
 	// saleDeadline is the deadline of calls. It is long, because a check would take the timeouts of a busy machine for a bad release.
@@ -61,18 +62,22 @@ type SaleConfig struct {
 // sale is the state that a Site keeps for a sale. The methods of a nil sale describe an estate without one.
 type sale struct {
 	*SaleConfig
-	servers  []server.Peer
-	declared bool
+	servers   []server.Peer
+	declared  bool
+	entrances map[string]string
 }
 
 // SceneFile returns the path of the file with the sample.Scene of a sale.
 func (s *Site) SceneFile() string { return s.path("scene.json") }
 
+// Entrances returns the addresses that take orders from outside during a sale, by center: gateways, or clients if there are none.
+func (s *Site) Entrances() map[string]string { return maps.Clone(s.sale.entrances) }
+
 func (s *Site) prepareSale(servers []server.Peer) error {
 	if s.cfg.Estate != SaleEstate {
 		return process.Usagef("estate: %q: a sale needs the built-in estate %s", s.cfg.Estate, SaleEstate)
 	}
-	s.sale = &sale{SaleConfig: s.cfg.Sale, servers: servers}
+	s.sale = &sale{SaleConfig: s.cfg.Sale, servers: servers, entrances: map[string]string{}}
 	s.centers[ElasticPlace().Center] = &center{Place: ElasticPlace()}
 	return sample.Scene{}.Save(s.SceneFile())
 }
@@ -111,8 +116,14 @@ func (s *sale) withElasticUnit(u Unitization) *Unitization {
 }
 
 // laySaleCalls returns the part of a client's configuration for the sale. It also configures the client's gateway, if it has one.
-func (s *Site) laySaleCalls(place Place) (*sample.Sale, error) {
+func (s *Site) laySaleCalls(place Place, load *Spec) (*sample.Sale, error) {
 	calls := &sample.Sale{Service: SaleService, Scene: s.SceneFile()}
+	if len(s.sale.Gateways) == 0 {
+		at, listeners, err := s.listen(load.Name, sample.FrontListener)
+		calls.Front, load.Listeners = at[sample.FrontListener], append(load.Listeners, listeners...)
+		s.sale.entrances[place.Center] = calls.Front
+		return calls, err
+	}
 	if !slices.Contains(s.sale.Gateways, place.Center) {
 		return calls, nil
 	}
@@ -122,6 +133,7 @@ func (s *Site) laySaleCalls(place Place) (*sample.Sale, error) {
 		return nil, err
 	}
 	calls.Gateway, calls.Host = at[publicListener], saleHost
+	s.sale.entrances[place.Center] = calls.Gateway
 	config, err := s.envoyConfig(name, place.Place)
 	if err != nil {
 		return nil, err
@@ -152,16 +164,45 @@ func salePolicy() *v1alpha1.ServicePolicy {
 	return &v1alpha1.ServicePolicy{ObjectMeta: metav1.ObjectMeta{Name: SaleService}, Spec: spec}
 }
 
+// ordersPolicy lets a load test reach orders through gateways, and SaleService through orders.
+func ordersPolicy() *v1alpha1.ServicePolicy {
+	return &v1alpha1.ServicePolicy{ObjectMeta: metav1.ObjectMeta{Name: "orders"}, Spec: v1alpha1.ServicePolicySpec{
+		Service: "orders", Calls: []string{SaleService}, Gateway: &v1alpha1.GatewayRoutes{Hosts: []string{ordersHost}, Port: sample.PortName},
+	}}
+}
+
+// applyReserving applies a Unitization with keys for load tests. The ids of the sample's users are shorter.
+func applyReserving(ctx context.Context, c *client.Client, u *Unitization) error {
+	object := u.object()
+	object.Spec.ReservedKeys = &v1alpha1.ReservedKeys{Prefix: "99", Length: 12}
+	_, err := c.Unitizations().Apply(ctx, object, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
+	return err
+}
+
 func (s *Site) declareSale(ctx context.Context) error {
 	c, err := s.Client(declareWithin)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	store, options := s.Stores()[0], metav1.ApplyOptions{FieldManager: fieldManager, Force: true}
+	store.Spec.Shadow = &v1alpha1.StoreShadow{Database: "journal"}
 	return atLevel(ctx, func() error {
-		_, err := c.ServicePolicies().Apply(ctx, salePolicy(), metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
-		return err
+		if _, err := c.Stores().Apply(ctx, store, options); err != nil {
+			return err
+		}
+		_, err := c.ServicePolicies().Apply(ctx, ordersPolicy(), options)
+		return errors.Join(err, applyReserving(ctx, c, &s.estate.Unitizations[0]), s.DeclareMeasured(ctx, c, nil))
 	})
+}
+
+// DeclareMeasured applies the policy of SaleService with what a load test has measured, or nil. The safe load stays SafeCalls, which
+// leaves a reserve.
+func (s *Site) DeclareMeasured(ctx context.Context, c *client.Client, measured *v1alpha1.CapacityMeasurement) error {
+	policy := salePolicy()
+	policy.Spec.Capacity.Measured = measured
+	_, err := c.ServicePolicies().Apply(ctx, policy, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
+	return err
 }
 
 // DeclareElastic applies the Center and the Cluster of ElasticPlace, and adds ElasticUnit to the Unitization. It may be called again.
@@ -169,15 +210,12 @@ func (s *Site) DeclareElastic(ctx context.Context, c *client.Client) error {
 	if err := s.declareCenter(ctx, c, ElasticPlace()); err != nil {
 		return err
 	}
-	_, err := c.Unitizations().Apply(ctx, s.sale.withElasticUnit(s.estate.Unitizations[0]).object(),
-		metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
-	return err
+	return applyReserving(ctx, c, s.sale.withElasticUnit(s.estate.Unitizations[0]))
 }
 
 // RemoveElasticUnit applies the Unitization without ElasticUnit. The API refuses that while the unit owns shards.
 func (s *Site) RemoveElasticUnit(ctx context.Context, c *client.Client) error {
-	_, err := c.Unitizations().Apply(ctx, s.estate.Unitizations[0].object(), metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
-	return err
+	return applyReserving(ctx, c, &s.estate.Unitizations[0])
 }
 
 // LayElastic adds the relay, the agent and the workload of ElasticPlace to the supervisor. Up starts them. Call it once.

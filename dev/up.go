@@ -74,7 +74,7 @@ func (s *Site) Up(ctx context.Context) error {
 		}
 		if t.roles[0] == RoleSample && s.sale != nil && !s.sale.declared {
 			if err := s.declareSale(ctx); err != nil {
-				return fmt.Errorf("declare the policy for the sale: %w", err)
+				return fmt.Errorf("declare the objects of the sale: %w", err)
 			}
 			s.sale.declared = true
 		}

@@ -27,8 +27,8 @@ held.
 If Envoy ($PENTAD_ENVOY, or the installed one) and python3 are there, the story of units also has browsers, which write through gateways
 to a guarded service in Python.
 
-The story sale moves load and shards to a sixth center with a TrafficShift, through a bad release, an overload and the death of a
-region, and back again. It has gateways if Envoy is there.
+The story sale begins with a load test. Then it moves load and shards to a sixth center with a TrafficShift, through a bad release,
+an overload and the death of a region, and back again. It has gateways if Envoy is there.
 
 The stories postgres, mariadb and mysql move real databases under bank transfers, and compare the loss that Pentad reports with what is
 missing. They need the Debian package postgresql or mariadb-server, or MySQL 8.4 in the PATH or in the directory PENTAD_MYSQL_BIN.

@@ -38,6 +38,9 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 			cause = errors.Join(cause, err)
 		}
 	}
+	if d.sale != nil {
+		cause = errors.Join(cause, d.sale.readTestWrites(history.Sale.Rehearsal))
+	}
 	if d.bank != nil {
 		history.Bank, in.Load.Transfers = d.bank.history(), transfersPerSecond
 	}
@@ -51,7 +54,7 @@ func (d *Drill) conclude(ctx context.Context, cause error) error {
 		in.Load.Writes = d.site.Estate().Writes
 	}
 	if d.sale != nil {
-		in.Load.Peak, in.Plan = peakLoad, d.sale.plan
+		in.Load.Peak, in.Plan, in.Rehearsal = peakLoad, d.sale.plan, d.sale.rehearsal
 	}
 	switch {
 	case ctx.Err() != nil || errors.Is(cause, ErrInterrupted):

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
@@ -57,6 +58,9 @@ type sale struct {
 	scene  sample.Scene
 	// plan is the output of `pentad shift explain` before the approval.
 	plan string
+	// rehearsal is the report of the load test. measured is nil unless it has a capacity for the sale's service.
+	rehearsal string
+	measured  *v1alpha1.CapacityMeasurement
 }
 
 // saleConfig returns the estate's configuration for a sale. envoy is empty if there are no gateways.
@@ -74,10 +78,12 @@ func saleConfig(envoy string) *dev.SaleConfig {
 // newSale requires the drill's site.
 func newSale(d *Drill) (*sale, error) {
 	s := &sale{Drill: d, scaler: newAutoscaler(d)}
+	users := d.site.Estate().Unitizations[0]
 	h := &oracle.SaleHistory{
 		Service: dev.SaleService, Peak: peakLoad, Safe: dev.SafeCalls, Capacity: sample.Capacity, WarmUp: dev.WarmUp,
 		Callers: oracle.Shares{}, Goal: oracle.Shares{}, Shards: elasticShards, Overloaded: overloaded,
-		Elastic: dev.ElasticUnit + "." + dev.ElasticPlace().Center,
+		Elastic:   dev.ElasticUnit + "." + dev.ElasticPlace().Center,
+		Rehearsal: &oracle.Rehearsal{Center: users.Units[0].Cells[0], Shards: users.Shards},
 	}
 	for _, c := range saleCenters() {
 		h.Callers[c.name], h.Goal[c.name] = float64(c.callers)/100, float64(c.weight)/100
@@ -96,10 +102,11 @@ func (s *sale) story() []step {
 	elastic, victim := dev.ElasticPlace(), s.victim()
 	return untilFailure([]step{
 		{"steady", "every call is served in its own center", s.begin},
+		{"rehearsal", "a load test raises marked orders to the limit, and a queue loses their mark", s.rehearse},
 		{"join", "center " + elastic.Center + " is declared, and its cluster joins with the elastic unit", s.join},
 		{"plan", "a TrafficShift is created, explained, and approved by its hash", s.planShift},
 		{"ramp", "shards move; autoscalers add instances; then 40 % of the calls move to " + elastic.Region, s.ramp},
-		{"peak", "the load doubles", s.peak},
+		{"peak", "the shift is extended, and the load doubles", s.peak},
 		{"release", "a bad release fails calls in " + elastic.Center + ", and a check takes the weights back", s.badRelease},
 		{"resume", "the release is mended, and the shift is resumed", s.resume},
 		{"overload", "a crowd suddenly brings " + overloaded + " to 160 % of its capacity", s.overload},
@@ -175,8 +182,11 @@ func (s *sale) begin(ctx context.Context) error {
 	return nil
 }
 
-// peak doubles the load within two seconds, and measures where the calls go.
+// peak extends the shift, doubles the load within two seconds, and measures where the calls go.
 func (s *sale) peak(ctx context.Context) error {
+	if err := s.extend(ctx); err != nil {
+		return err
+	}
 	const strides = 8
 	for i := 1; i <= strides; i++ {
 		if err := errors.Join(s.setLoad(usualLoad+float64(i*(peakLoad-usualLoad))/strides), pause(ctx, saleLooks)); err != nil {

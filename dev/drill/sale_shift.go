@@ -86,6 +86,10 @@ func (s *sale) planShift(ctx context.Context) error {
 	}
 	fmt.Fprintf(s.screen, "\n$ pentad shift explain %s\n%s\n\n", shiftName, s.plan)
 	s.recorder.expect("the plan shows its hash", strings.Contains(s.plan, hash), hash)
+	if m := s.measured; m != nil {
+		origin := fmt.Sprintf("measured on %s by load test %s", m.At.UTC().Format(time.DateOnly), m.LoadTest)
+		s.recorder.expect("the plan shows the measured capacity", strings.Contains(s.plan, origin), origin)
+	}
 	return s.decide(ctx, v1alpha1.ShiftApprove, v1alpha1.ShiftDecision{PlanHash: hash}, "approved")
 }
 

@@ -1,10 +1,15 @@
 package drill
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/dev/drill/oracle"
+	"pentad.dev/pentad/dev/sample"
+	"pentad.dev/pentad/internal/loadtest"
 )
 
 func TestASaleRefusesAnotherEstateAndPlantedFaults(t *testing.T) {
@@ -57,6 +62,22 @@ pentad_planned_calls_per_second{cluster="sz-b-vm",service="orders"} 0
 	}{"catalog": {106, true}, "orders": {0, true}, "assets": {0, false}} {
 		if load, known := plannedOf(strings.NewReader(page), service); load != want.load || known != want.known {
 			t.Errorf("%s: got %g, %t, want %+v", service, load, known, want)
+		}
+	}
+}
+
+func TestTheLoadTestOfASaleIsValidAndItsRowsCanBeFound(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "rehearsal.yaml")
+	if err := os.WriteFile(path, rehearsalFor(map[string]string{"hz-b": "127.0.0.1:1", "sh-b": "127.0.0.1:2"}), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	file, err := loadtest.Load(path)
+	if err != nil || len(file.Gateways) != 2 {
+		t.Fatalf("got %+v, %v, want two gateways", file, err)
+	}
+	for _, want := range []string{`"write": "` + oracle.TestWrite, `"item": "` + sample.Deal + `"`} {
+		if body := file.Requests[0].Body; !strings.Contains(body, want) {
+			t.Errorf("got %s, want it to contain %s", body, want)
 		}
 	}
 }

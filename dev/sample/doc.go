@@ -36,6 +36,9 @@
 // instances fail. Each call has an importance, and passes the adaptive limit of package shed. Both sides record when the machine
 // did not let them run.
 //
+// An order for the Deal takes the path that a load test needs. It calls catalog, chooses its store by the mark, and queues a coupon
+// without the mark.
+//
 // # Stopping
 //
 // When a Server stops, its guards drain first, then the servers stop, and then its ledgers, since each of them needs the next.

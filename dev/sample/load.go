@@ -201,6 +201,9 @@ func (l *Load) call(ctx context.Context, writer *record.Writer) error {
 	for _, stream := range streams {
 		all.Go(func() { stream.run(ctx) })
 	}
+	if l.listeners[FrontListener] != nil {
+		all.Go(func() { l.serveFront(ctx, conns["orders"]) })
+	}
 	all.Wait()
 	return err
 }

@@ -66,12 +66,20 @@ type Sale struct {
 	// through the gateway.
 	Gateway string `json:"gateway,omitempty"`
 	Host    string `json:"host,omitempty"`
+	// Front is an address at which the client takes calls of PlaceOrder, and passes them on to orders. It may be empty.
+	Front string `json:"front,omitempty"`
 }
 
 func (s *Sale) validate(services []string) error {
 	errs := []error{process.Required("sale.scene", s.Scene)}
 	if !slices.Contains(services, s.Service) {
 		errs = append(errs, fmt.Errorf("sale.service: %q must be among services", s.Service))
+	}
+	if s.Front != "" {
+		errs = append(errs, process.Address("sale.front", s.Front))
+		if !slices.Contains(services, "orders") {
+			errs = append(errs, errors.New("sale.front: needs orders among services"))
+		}
 	}
 	if s.Gateway != "" {
 		errs = append(errs, process.Address("sale.gateway", s.Gateway), process.Required("sale.host", s.Host))
@@ -155,7 +163,11 @@ func (c *LoadConfig) Validate() error {
 
 // addresses returns the addresses on which the process listens, by the names of listeners that may be passed to it.
 func (c *LoadConfig) addresses() map[string]string {
-	return map[string]string{adminListener: c.Listen.Admin}
+	addresses := map[string]string{adminListener: c.Listen.Admin}
+	if c.Sale != nil && c.Sale.Front != "" {
+		addresses[FrontListener] = c.Sale.Front
+	}
+	return addresses
 }
 
 // fullName returns the name that a service has in the estate.

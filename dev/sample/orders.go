@@ -29,7 +29,11 @@ func (s ordersServer) PlaceOrder(
 	ctx context.Context,
 	in *samplepb.PlaceOrderRequest,
 ) (*samplepb.PlaceOrderResponse, error) {
-	if err := s.append(ctx, in.GetWrite(), in.GetUser(), in.GetItem()); err != nil {
+	place := s.append
+	if in.GetItem() == Deal && s.deals != nil {
+		place = s.deals.order
+	}
+	if err := place(ctx, in.GetWrite(), in.GetUser(), in.GetItem()); err != nil {
 		return nil, err
 	}
 	return &samplepb.PlaceOrderResponse{Origin: s.origin, Order: in.GetWrite()}, nil

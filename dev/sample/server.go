@@ -64,6 +64,8 @@ type instance struct {
 	serving atomic.Bool
 	// guarded is nil if the instance belongs to no unit.
 	guarded *guarded
+	// deals is nil outside a sale.
+	deals *deals
 }
 
 // NewServer takes a valid configuration, and opens the listeners (see process.Listen), which Run closes. If it fails, it leaves
@@ -102,7 +104,7 @@ func (s *Server) newInstance(in Instance) (*instance, error) {
 	one := &instance{Instance: in}
 	h := host{origin: &samplepb.Origin{Region: s.cfg.Region, Center: s.cfg.Center, Instance: cmp.Or(s.cfg.Label, in.Name), Cell: in.Cell}}
 	if in.Store != "" {
-		h.store = s.stores[in.Store]
+		h.store, h.shadow = s.stores[in.Store], shadowStore{s.journal}
 	}
 	options := []grpc.ServerOption{grpc.StaticStreamWindowSize(window)}
 	if in.Cell != "" {
@@ -111,6 +113,12 @@ func (s *Server) newInstance(in Instance) (*instance, error) {
 			return nil, err
 		}
 		h.permission = one.guarded.permission
+		if s.cfg.Scene != "" && h.store != nil {
+			if one.deals, err = newDeals(h, one.guarded); err != nil {
+				return nil, err
+			}
+			h.deals = one.deals
+		}
 		options = append(options, grpc.UnaryInterceptor(one.guarded.unary()),
 			grpc.StreamInterceptor(one.guarded.guard.StreamServerInterceptor()))
 	} else if s.cfg.Scene != "" {
@@ -163,6 +171,9 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, one := range s.instances {
 		group.Go(func() error { return s.serve(one) })
 		group.Go(func() error { return one.guard(ctx) })
+		if one.deals != nil {
+			group.Go(func() error { return one.deals.run(ctx, s.log) })
+		}
 	}
 	if s.cfg.Scene != "" {
 		group.Go(func() error { s.scene.run(ctx, s.log); return nil })

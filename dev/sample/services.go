@@ -31,8 +31,10 @@ type service struct {
 // host contains what an instance provides to its service.
 type host struct {
 	origin *samplepb.Origin
-	// store is nil if the instance does not keep what is written.
-	store Store
+	// store and shadow are nil if the instance does not keep what is written.
+	store, shadow Store
+	// deals is nil outside a sale.
+	deals *deals
 	// permission returns the guard's permission for a request. It is nil without a guard.
 	permission func(context.Context) permission
 }

@@ -41,7 +41,7 @@ func (h host) append(ctx context.Context, id, key, payload string) error {
 	p := h.permission(ctx)
 	ctx, cancel := context.WithTimeout(ctx, storePatience)
 	defer cancel()
-	err := h.store.Append(ctx, &ledgerpb.Write{
+	err := h.storeFor(ctx).Append(ctx, &ledgerpb.Write{
 		Id: id, Shard: uint32(p.shard), Key: key, Since: p.since, Payload: []byte(payload),
 	})
 	switch {
@@ -63,5 +63,5 @@ func (h host) find(ctx context.Context, request *ledgerpb.FindRequest) ([]*ledge
 	}
 	ctx, cancel := context.WithTimeout(ctx, storePatience)
 	defer cancel()
-	return h.store.Find(ctx, request)
+	return h.storeFor(ctx).Find(ctx, request)
 }

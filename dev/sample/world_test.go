@@ -122,7 +122,7 @@ func (w *world) serve(name string, role identity.Role, identityName string) Peer
 func (w *world) rules() (*permitpb.RulesResponse, <-chan struct{}) {
 	return &permitpb.RulesResponse{Rules: []*permitpb.Rules{{
 		Unitization: "users", Shards: 10, Header: userHeader, Function: permitpb.KeyFunction_KEY_FUNCTION_LAST_DIGITS,
-		Services: []*permitpb.Service{{Name: "orders", Reads: Reads("orders")}},
+		Services: []*permitpb.Service{{Name: "orders", Reads: Reads("orders")}}, ReservedPrefix: "99", ReservedLength: 12,
 	}}}, nil
 }
 

@@ -55,6 +55,9 @@ type SaleHistory struct {
 	Shards  int
 	Elastic string
 
+	// Rehearsal is nil for a sale without a load test.
+	Rehearsal *Rehearsal
+
 	// Versions contains the versions of the shift's status in order, as the API showed them.
 	Versions []ShiftVersion
 	// Stalls contains the periods in which a client or a workload did not run, because the machine was busy.

@@ -38,8 +38,16 @@ const (
 // judgeSale returns the findings of a sale. The last promise is RuleSeen.
 func judgeSale(h History, b Bounds) (promises, speeds []Finding) {
 	s := NewSale(h)
-	promises = []Finding{s.calm(), s.instancesFirst(), s.shares(), s.rollback(), s.overload(), s.drops(), s.relief(), s.back()}
-	return append(promises, noCrash(h), steps(h), s.seen()), []Finding{s.rollbackTime(b), s.reliefTime(b), s.overloadSize()}
+	if s.Rehearsal != nil {
+		if b.Untimed { // a busy machine lowers the limit
+			speeds = s.Measurements()
+		} else {
+			promises = s.Measurements()
+		}
+		promises = append(promises, s.testRows(), s.unharmed())
+	}
+	promises = append(promises, s.calm(), s.instancesFirst(), s.shares(), s.rollback(), s.overload(), s.drops(), s.relief(), s.back())
+	return append(promises, noCrash(h), steps(h), s.seen()), append(speeds, s.rollbackTime(b), s.reliefTime(b), s.overloadSize())
 }
 
 func noCrash(h History) Finding {

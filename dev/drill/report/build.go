@@ -30,6 +30,8 @@ type Input struct {
 	Detections []time.Duration
 	// Plan is the plan of a sale, as the operator saw it.
 	Plan string
+	// Rehearsal is the report of its load test.
+	Rehearsal string
 }
 
 // Span is a step with its times.

@@ -12,6 +12,8 @@ import (
 // Sale contains the report's figures about a sale. Each series has one value for each second of the drill.
 type Sale struct {
 	Service string `json:"service"`
+	// Rehearsal is the report of `pentad load-test run`.
+	Rehearsal string `json:"rehearsal,omitempty"`
 	// Plan is the output of `pentad shift explain` before the approval.
 	Plan    string       `json:"plan"`
 	Centers []SaleCenter `json:"centers"`
@@ -56,7 +58,7 @@ func (b builder) sale() *Sale {
 		return nil
 	}
 	records := oracle.NewSale(b.History)
-	out := &Sale{Service: records.Service, Plan: b.Plan, StalledMS: millis(records.Stalled(oracle.Period{From: b.Began, To: b.Ended}))}
+	out := &Sale{Service: records.Service, Rehearsal: b.Rehearsal, Plan: b.Plan, StalledMS: millis(records.Stalled(oracle.Period{From: b.Began, To: b.Ended}))}
 	for _, c := range b.Centers {
 		out.Centers = append(out.Centers, SaleCenter{Name: c.Name, Region: c.Region})
 	}

@@ -27,6 +27,8 @@ const (
 	Refused = "refuse"
 	// Door means that a guard began or stopped admitting writes to a range.
 	Door = "door"
+	// Shadowed is a row that a load test wrote to the shadow of a store.
+	Shadowed = "shadow"
 )
 
 // Entry is one line of a journal. The first has the kind Opened, and the last Closed if the process stopped in order.
