@@ -71,7 +71,8 @@ func (s *stress) answer(now time.Duration, r *request, latency time.Duration, ex
 		high = max(high, cutFrom)
 	}
 	if high > 1 {
-		s.limit = max(1, s.limit*max(1/high, lightestCut))
+		// A limit above the peak would relieve nobody.
+		s.limit = max(1, min(s.limit*max(1/high, lightestCut), float64(w.peak)))
 	} else if s.limit < headroom*float64(w.peak) {
 		s.limit = min(s.limit*(1+growth*(1-high)), MaxLimit)
 	}

@@ -1,6 +1,7 @@
 package shed
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -38,5 +39,18 @@ func TestMarkedRequestsThatHangTakeNoPlaceOfARealOne(t *testing.T) {
 	}
 	if r := h.add("real", LeastImportant); r.state != admitted || h.stress.inFlight != defaultInitialLimit {
 		t.Errorf("got the state %d beside %d marked requests, want it admitted beside %d", r.state, h.stress.inFlight, defaultInitialLimit)
+	}
+}
+
+// A small instance needs a second for a window, so users would wait for seconds while cuts only use up the headroom.
+func TestTheFirstCutStopsTheGrowthOfMarkedRequests(t *testing.T) {
+	s := stress{inFlight: 5}
+	s.hasRoom(0, 30)
+	s.inFlight++
+	for range fewAnswers {
+		s.answer(time.Second, &request{importance: MostImportant}, 320*time.Millisecond, math.Log(4))
+	}
+	if s.hasRoom(time.Second, 30) {
+		t.Errorf("got a limit of %.1f at four times the usual latency, want no room beside %d marked requests", s.limit, s.inFlight)
 	}
 }
