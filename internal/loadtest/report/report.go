@@ -98,6 +98,7 @@ func Analyze(run Run) *Report {
 	switch r.Limit = good.Load; {
 	case len(run.Steps) == 0:
 		r.Verdict, r.Why = Unknown, "the test ended before a step with marked load was complete"
+		r.Evidence = "no step was judged"
 	case good.Result != Good:
 		r.Verdict, r.Why = Unknown, "no step was good; in the first, "+later[0].Why
 		if r.Bottleneck = ""; !confirmed { // a service that fails at every load may be broken, and not saturated

@@ -182,6 +182,17 @@ func TestTwoDisturbancesAtASteadyLoadAreNoLimit(t *testing.T) {
 	}
 }
 
+func TestCallsThatTheStopRefusesProveNoLimit(t *testing.T) {
+	for failed, want := range map[float64]bool{10: false, 60: true} {
+		e := estate{limit: 500}
+		w := Window{Planned: 100, BadCheck: "payments fell", Samples: []*answers.LoadTest{e.second(100), e.second(100)}}
+		w.Samples[1].Services[0].Marked.Failed += failed
+		if got := bounds.Judge(w).Lasting; got != want {
+			t.Errorf("%v calls fail: got lasting %v, want %v", failed, got, want)
+		}
+	}
+}
+
 func TestWhoIsNotTheBottleneck(t *testing.T) {
 	timed := func(millis, errors float64) Point {
 		return Point{Marked: 100, Quality: Quality{Ended: 3000, Timed: millis > 0, MeanMillis: millis, ErrorPercent: errors}}

@@ -122,7 +122,7 @@ func (b Bounds) Judge(w Window) Step {
 	case sent.LateMillis > b.MeanMillis/4:
 		step.Why = fmt.Sprintf("the generator couldn't keep the rate, and was %.0f ms late: give it more cores, or let more commands join", sent.LateMillis)
 	case w.BadCheck != "":
-		step.Result, step.Why, step.Lasting = Bad, w.BadCheck, failure != ""
+		step.Result, step.Why, step.Lasting = Bad, w.BadCheck, b.failedBeforeStop(step.Services)
 	case failure != "":
 		half := len(w.Samples) / 2
 		step.Result, step.Why, step.Lasting = Bad, failure, b.failure(w.Samples[:half+1]) != "" && b.failure(w.Samples[half:]) != ""
@@ -137,6 +137,18 @@ func (b Bounds) Judge(w Window) Step {
 		step.Result = Good
 	}
 	return step
+}
+
+// failedBeforeStop reports whether a service is out of bounds even without the calls in flight, which the stop itself makes fail.
+func (b Bounds) failedBeforeStop(services map[string]Point) bool {
+	const spreadMillis = 250 // for the stop to reach all gateways and guards
+	for _, p := range services {
+		inFlight := p.Marked * (p.MeanMillis + spreadMillis) / 1000
+		if p.ErrorPercent -= 100 * inFlight / max(1, p.Ended); b.strain(p.Quality) > 1 {
+			return true
+		}
+	}
+	return false
 }
 
 func entering(services map[string]Point, entries []string) (load, ended float64) {
