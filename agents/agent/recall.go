@@ -45,7 +45,7 @@ func (a *Agent) recall(ctx context.Context, id feed.ID) ([]*feed.Record, error) 
 	}
 	follower, err := feed.NewFollower(feed.FollowerConfig{
 		Set: set, Peers: peers, Want: func(offered feed.ID) (feed.Filter, bool) { return feed.Filter{}, offered == id },
-		Prefixes: []string{string(id)}, Heartbeat: a.cfg.Heartbeat, Dialer: a.cfg.Dialer,
+		Groups: []string{a.cfg.Cluster}, Heartbeat: a.cfg.Heartbeat, Dialer: a.cfg.Dialer,
 	})
 	if err != nil {
 		cancel()

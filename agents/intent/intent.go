@@ -76,12 +76,12 @@ func New(cfg Config) (*Follower, error) {
 		v1alpha1.KindCenter, v1alpha1.KindCluster, v1alpha1.KindUnitization, v1alpha1.KindStore, model.KindStoreOrder, model.KindLevel, model.KindIdentity,
 		model.KindShift, v1alpha1.KindRegistry, application.KindAssignment, entry.KindOrder, hook.KindOrder,
 	}, nil)
-	var prefixes []string
+	var groups []string
 	if cfg.Cluster != "" {
-		prefixes = []string{string(feed.IntentID), cfg.Cluster + "/"}
+		groups = []string{string(feed.IntentID), cfg.Cluster}
 	}
 	follower, err := feed.NewFollower(feed.FollowerConfig{
-		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience, Prefixes: prefixes,
+		Set: set, Peers: cfg.Servers, Connections: min(connections, len(cfg.Servers)), Patience: patience, Groups: groups,
 		Want:      func(id feed.ID) (feed.Filter, bool) { return wanted, id == feed.IntentID },
 		Validator: validate, Heartbeat: cfg.Heartbeat, Dialer: cfg.Dial, Log: cfg.Log, Metrics: cfg.Metrics,
 	})

@@ -12,6 +12,8 @@ type chooser struct {
 	patience time.Duration
 	broken   breakage
 	want     func(ID) (Filter, bool)
+	// silentAfter is how long the first peer may send nothing about a feed.
+	silentAfter time.Duration
 	// ended returns the position up to which a feed was removed from this process. Copies up to that position must
 	// not come back. ended may be nil.
 	ended func(ID) Position
@@ -63,7 +65,7 @@ type step struct {
 
 // newChooser returns a chooser with the peers 0 to n-1.
 func newChooser(n int, patience time.Duration, want func(ID) (Filter, bool), broken breakage) *chooser {
-	c := &chooser{patience: patience, broken: broken, want: want, peers: map[int]*candidate{}, feeds: map[ID]*choice{}}
+	c := &chooser{patience: patience, silentAfter: 2 * patience, broken: broken, want: want, peers: map[int]*candidate{}, feeds: map[ID]*choice{}}
 	for peer := range n {
 		c.order = append(c.order, peer)
 	}
@@ -228,7 +230,7 @@ func (c *chooser) rank(id ID, filter Filter) int {
 }
 
 // other returns the second peer for a feed, or noPeer. A second peer is needed if the copy has stayed behind an
-// announced position for the patience, or if the first peer has sent nothing about the feed for twice that time
+// announced position for the patience, or if the first peer has sent nothing about the feed for silentAfter
 // although its stream is alive. The peer with the highest position is chosen. It stays until the first peer has kept
 // up for the patience.
 func (c *chooser) other(f *choice, id ID, filter Filter, first int, held Position, now time.Duration) int {
@@ -243,7 +245,7 @@ func (c *chooser) other(f *choice, id ID, filter Filter, first int, held Positio
 	if o == nil { // another goroutine has removed the feed since rank chose this peer
 		return noPeer
 	}
-	silent := first == f.first && now-max(o.heard, f.opened) >= 2*c.patience
+	silent := first == f.first && now-max(o.heard, f.opened) >= c.silentAfter
 	if second != noPeer {
 		switch kept := !silent && !o.delivered.Before(held); {
 		case !kept:

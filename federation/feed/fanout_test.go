@@ -28,19 +28,39 @@ func (b *bubble) dialTapped(read func(address string)) Dialer {
 	}
 }
 
-func TestAReaderWithPrefixesIsToldOfNoOtherFeeds(t *testing.T) {
+func TestAReaderWithGroupsIsToldOfNoOtherFeeds(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bubble) {
 		server, l := agent(t, change("a", "1"))
 		server.Log("c2/earlier").Begin(5, nil)
 		b.serve(t, "a", server)
 		reader := memory(t)
-		f := followWith(t, FollowerConfig{Set: reader, Peers: peersNamed("a"), Dialer: b.dial, Prefixes: []string{"intent", "c/"}})
+		f := followWith(t, FollowerConfig{Set: reader, Peers: peersNamed("a"), Dialer: b.dial, Groups: []string{"intent", "c"}})
 		time.Sleep(time.Second)
 		server.Log("d/later").Begin(5, nil)
 		l.Commit(change("a", "2"))
 		time.Sleep(2 * time.Second)
 		if got := f.Status()[0].Feeds; len(got) != 1 || !equal(l, reader) {
 			t.Errorf("got the feeds %+v, want only %s at %s", got, l.ID(), l.Position())
+		}
+	})
+}
+
+func TestAnImpatientReaderStaysWithOneHealthyPeer(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bubble) {
+		server, l := agent(t, change("a", "1"))
+		b.serve(t, "a", server)
+		b.serve(t, "b", server)
+		f, err := NewFollower(FollowerConfig{Set: memory(t), Peers: peersNamed("a", "b"), Dialer: b.dial, Patience: 500 * time.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		run(t, f.Run)
+		time.Sleep(5100 * time.Millisecond)
+		l.Commit(change("a", "2")) // its frame replaces the next heartbeat
+		for range 50 {
+			if time.Sleep(100 * time.Millisecond); f.Status()[1].Feeds[0].Open {
+				t.Fatal("the reader has opened the feed at the second peer")
+			}
 		}
 	})
 }

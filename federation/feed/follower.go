@@ -27,9 +27,9 @@ type FollowerConfig struct {
 	// Want returns whether to follow a feed, and which part of it. It is called often, so it must be fast. If Want is
 	// nil, all feeds except IntentID are followed.
 	Want func(ID) (Filter, bool)
-	// Prefixes, if there are one to eight, ask the peers to announce only feeds whose IDs begin with one of them. Want must
-	// still refuse the others, because peers of earlier builds announce all feeds.
-	Prefixes []string
+	// Groups, if there are one to eight, ask the peers to announce only their feeds. A feed's group is its ID up to the first
+	// slash. Want must still refuse other feeds, because peers of earlier builds announce all.
+	Groups []string
 	// Validator checks the records. It may be nil.
 	Validator Validator
 	// Patience is how long a copy may stay behind a position that a peer announced. After that the feed is also
@@ -111,6 +111,7 @@ func NewFollower(cfg FollowerConfig) (*Follower, error) {
 	}
 	f := &Follower{cfg: cfg, count: newCounters(cfg.Metrics), peersChanged: make(chan struct{})}
 	f.chooser = newChooser(0, cfg.Patience, cfg.Want, cfg.Set.opts.broken)
+	f.chooser.silentAfter = max(f.chooser.silentAfter, 5*cfg.Heartbeat/2) // a healthy peer may say nothing for two heartbeats
 	f.chooser.ended = cfg.Set.ended
 	f.SetPeers(cfg.Peers)
 	return f, nil
@@ -191,8 +192,8 @@ func (f *Follower) stream(ctx context.Context, p *followed) error {
 		return err
 	}
 	defer conn.Close()
-	for _, prefix := range f.cfg.Prefixes {
-		ctx = metadata.AppendToOutgoingContext(ctx, prefixHeader, prefix)
+	for _, group := range f.cfg.Groups {
+		ctx = metadata.AppendToOutgoingContext(ctx, groupHeader, group)
 	}
 	stream, err := feedpb.NewFeedsClient(conn).Subscribe(ctx)
 	if err != nil {

@@ -116,9 +116,9 @@ func (s *Service) discardFuture(id ID) {
 func (s *Service) Subscribe(stream grpc.BidiStreamingServer[feedpb.ReceiverMessage, feedpb.SenderMessage]) error {
 	ctx := stream.Context()
 	in := newInbox()
-	wanted, allowed := interestOf(ctx, in), map[ID]bool{}
+	groups, allowed := groupsOf(ctx), map[ID]bool{}
 	offers := func(l *Log) bool {
-		if !wanted.covers(l.id) {
+		if groups[0] != allGroups && !slices.Contains(groups, l.id.group()) {
 			return false
 		}
 		ok, known := allowed[l.id]
@@ -128,8 +128,10 @@ func (s *Service) Subscribe(stream grpc.BidiStreamingServer[feedpb.ReceiverMessa
 		}
 		return ok
 	}
-	s.cfg.Set.addWatcher(wanted)
-	defer s.cfg.Set.removeWatcher(wanted)
+	for _, group := range groups {
+		s.cfg.Set.addGroupWatcher(group, in)
+		defer s.cfg.Set.removeGroupWatcher(group, in)
+	}
 	half := newSender(s.cfg.Set, in, offers)
 	half.plausible = s.plausible
 	if s.cfg.Withhold != nil {

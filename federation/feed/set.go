@@ -27,7 +27,7 @@ type Set struct {
 
 	// watchersMu is separate from mu, because watchers is read while a log's lock is held.
 	watchersMu sync.RWMutex
-	watchers   []watcher
+	watchers   map[string][]watcher // by group
 }
 
 // watcher is called for changes, while the log's lock is held. It must return at once, and must call neither the log
@@ -40,7 +40,7 @@ type watcher interface{ observe(*Log, event) }
 func OpenSet(dir string, o Options) (*Set, error) {
 	s := &Set{
 		dir: dir, opts: o.withDefaults(), logs: map[ID]*Log{}, removed: map[ID]Position{}, readers: map[ID]*Log{}, volatile: map[ID]bool{},
-		saving: make(chan struct{}, 1), saved: map[ID]*onDisk{},
+		watchers: map[string][]watcher{}, saving: make(chan struct{}, 1), saved: map[ID]*onDisk{},
 	}
 	if dir != "" {
 		if err := s.load(); err != nil {
@@ -108,22 +108,29 @@ func (s *Set) IDs() []ID {
 func (s *Set) observe(l *Log, e event) {
 	s.watchersMu.RLock()
 	defer s.watchersMu.RUnlock()
-	for _, w := range s.watchers {
+	for _, w := range s.watchers[allGroups] {
+		w.observe(l, e)
+	}
+	for _, w := range s.watchers[l.id.group()] {
 		w.observe(l, e)
 	}
 }
 
-func (s *Set) addWatcher(w watcher) {
+func (s *Set) addWatcher(w watcher)    { s.addGroupWatcher(allGroups, w) }
+func (s *Set) removeWatcher(w watcher) { s.removeGroupWatcher(allGroups, w) }
+
+func (s *Set) addGroupWatcher(group string, w watcher) {
 	s.watchersMu.Lock()
 	defer s.watchersMu.Unlock()
-	s.watchers = append(s.watchers, w)
+	s.watchers[group] = append(s.watchers[group], w)
 }
 
-func (s *Set) removeWatcher(w watcher) {
+func (s *Set) removeGroupWatcher(group string, w watcher) {
 	s.watchersMu.Lock()
 	defer s.watchersMu.Unlock()
-	if i := slices.Index(s.watchers, w); i >= 0 {
-		s.watchers = slices.Delete(s.watchers, i, i+1)
+	s.watchers[group] = slices.DeleteFunc(s.watchers[group], func(other watcher) bool { return other == w })
+	if len(s.watchers[group]) == 0 {
+		delete(s.watchers, group)
 	}
 }
 
