@@ -64,6 +64,7 @@ type estate struct {
 	probes     map[string]*probe // by resource name
 	// changed counts the changes of endpoints, and received the bytes that readers got.
 	changed, received atomic.Int64
+	idle              usage // the cores in use without changes
 	figures           figures
 }
 
@@ -142,8 +143,8 @@ func (e *estate) startServers(ctx context.Context) (err error) {
 	})
 }
 
-// declare creates the Centers, and the Clusters with numbers in [from, to).
-func (e *estate) declare(ctx context.Context, from, to int) error {
+// declare creates the Centers and the Clusters.
+func (e *estate) declare(ctx context.Context) error {
 	admin, err := identity.Load(e.issue(identity.RoleOperator, "bench", "pentad:admins"))
 	if err != nil {
 		return err
@@ -157,7 +158,7 @@ func (e *estate) declare(ctx context.Context, from, to int) error {
 		center := &v1alpha1.Center{ObjectMeta: metav1.ObjectMeta{Name: p.Center}, Spec: v1alpha1.CenterSpec{Region: p.Region}}
 		e.check(until(ctx, func() error { return exists(api.Centers().Create(ctx, center, metav1.CreateOptions{})) }))
 	}
-	for i := from; i < to; i++ {
+	for i := range e.clusters {
 		cluster := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: clusterName(i)}, Spec: v1alpha1.ClusterSpec{Center: placeOf(i).Center}}
 		e.check(until(ctx, func() error { return exists(api.Clusters().Create(ctx, cluster, metav1.CreateOptions{})) }))
 	}

@@ -12,6 +12,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"time"
@@ -22,7 +23,7 @@ import (
 // options describe one run.
 type options struct {
 	clusters, endpoints, changes int
-	relays, readers              int
+	peak, relays, readers        int
 	window                       time.Duration
 	pentad, dir, profiles        string
 }
@@ -31,10 +32,11 @@ func main() {
 	var o options
 	flag.IntVar(&o.clusters, "clusters", 500, "clusters, each with an agent")
 	flag.IntVar(&o.endpoints, "endpoints", 2_000_000, "endpoints of all clusters together")
-	flag.IntVar(&o.changes, "changes", 1000, "endpoints that are added or removed each second")
+	flag.IntVar(&o.changes, "changes", 100, "endpoints that are added or removed each second, also during the faults")
+	flag.IntVar(&o.peak, "peak", 1000, "the same during one window, which may overload the machine")
 	flag.IntVar(&o.relays, "relays", 2, "relays; each is a process that holds all endpoints")
-	flag.IntVar(&o.readers, "readers", 20, "further readers of all feeds, which show what a relay costs the servers")
-	flag.DurationVar(&o.window, "window", 30*time.Second, "duration of each measurement of CPU time")
+	flag.IntVar(&o.readers, "readers", 0, "further readers of all feeds, which show what a relay costs the servers")
+	flag.DurationVar(&o.window, "window", 20*time.Second, "duration of each measurement of CPU time")
 	flag.StringVar(&o.pentad, "pentad", ".bin/pentad", "the executable for servers and relays")
 	flag.StringVar(&o.dir, "dir", "/dev/shm", "where to create the data directory")
 	flag.StringVar(&o.profiles, "profiles", "", "a `directory` for logs, and for CPU and heap profiles")
@@ -60,10 +62,13 @@ func run(ctx context.Context, full options, tenth bool) error {
 	if err := full.validate(); err != nil {
 		return err
 	}
+	if _, err := exec.LookPath(full.pentad); err != nil {
+		return fmt.Errorf("-pentad: %w: run make build", err)
+	}
 	sizes := []options{full}
 	if tenth {
 		small := full
-		small.clusters, small.endpoints, small.changes = full.clusters/10, full.endpoints/10, full.changes/10
+		small.clusters, small.endpoints, small.changes, small.peak = full.clusters/10, full.endpoints/10, full.changes/10, full.peak/10
 		if err := small.validate(); err != nil {
 			return fmt.Errorf("at a tenth of the size, which -tenth=false skips: %w", err)
 		}
@@ -95,10 +100,12 @@ func (o options) validate() error {
 		return fmt.Errorf("-endpoints: %d: must be from %d, one for each cluster, to %d", o.endpoints, o.clusters, maxEndpoints)
 	case o.changes < 1 || o.changes > 100_000:
 		return fmt.Errorf("-changes: %d: must be from 1 to 100000", o.changes)
+	case o.peak <= o.changes || o.peak > 200_000:
+		return fmt.Errorf("-peak: %d: must be above -changes, and at most 200000", o.peak)
 	case o.relays < 1 || o.relays > o.clusters:
 		return fmt.Errorf("-relays: %d: must be from 1 to %d, one for each cluster", o.relays, o.clusters)
-	case o.readers < 1 || o.readers > 1000:
-		return fmt.Errorf("-readers: %d: must be from 1 to 1000", o.readers)
+	case o.readers < 0 || o.readers > 1000:
+		return fmt.Errorf("-readers: %d: must be from 0 to 1000", o.readers)
 	case o.window < time.Second || o.window > time.Hour:
 		return fmt.Errorf("-window: %s: must be from 1s to 1h", o.window)
 	}

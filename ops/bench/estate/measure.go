@@ -44,13 +44,14 @@ func measure(ctx context.Context, o options) (_ figures, err error) {
 	e.figures.add("relays", float64(o.relays))
 
 	e.step(ctx, "starting five servers", e.startServers)
-	e.step(ctx, "declaring the clusters", func(ctx context.Context) error { return e.declare(ctx, 0, e.clusters) })
+	e.step(ctx, "declaring the clusters", e.declare)
 	e.step(ctx, "starting the agents", e.startAgents)
 	e.step(ctx, "starting the relays", e.startRelays)
-	e.step(ctx, "measuring without changes, and then with new Clusters", e.measureIdle)
+	e.step(ctx, "measuring without changes", e.measureIdle)
 	changing, stopChanges := context.WithCancel(ctx)
-	e.spawn(changing, "changing endpoints", e.churn)
-	e.step(ctx, "measuring with changes, and then with further readers", e.measureChurn)
+	e.spawn(changing, "changing endpoints", func(ctx context.Context) error { return e.churn(ctx, e.changes) })
+	e.step(ctx, "measuring with changes", e.measureChurn)
+	e.step(ctx, "measuring at the peak rate", e.measurePeak)
 	e.step(ctx, "killing a server, and starting it again", e.restartServer)
 	e.step(ctx, "freezing the servers of a region", e.loseRegion)
 	stopChanges()
@@ -58,9 +59,9 @@ func measure(ctx context.Context, o options) (_ figures, err error) {
 	return e.figures, context.Cause(ctx)
 }
 
-// churn changes endpoints in random clusters at the configured rate. It catches up if it falls behind.
-func (e *estate) churn(ctx context.Context) error {
-	random, interval := rand.New(rand.NewPCG(1, 1)), time.Second/time.Duration(e.changes)
+// churn changes endpoints in random clusters. It catches up if it falls behind.
+func (e *estate) churn(ctx context.Context, perSecond int) error {
+	random, interval := rand.New(rand.NewPCG(1, uint64(perSecond))), time.Second/time.Duration(perSecond)
 	for due := time.Now(); ctx.Err() == nil; due = due.Add(interval) {
 		time.Sleep(time.Until(due))
 		if err := e.registries[random.IntN(e.clusters)].change(); err != nil {
@@ -146,39 +147,56 @@ func (e *estate) measureIdle(ctx context.Context) error {
 	}
 	e.addMeans("live heap and stacks, MB", e.sum(func(p *proc) (float64, error) { return p.heap(ctx) }), 1e-6)
 	e.profile(ctx, "heap", "heap").Wait()
+	e.idle = s.cores
 	e.addMeans("CPU without changes, % of a core", s.cores, 100)
-
-	// Every agent and relay gets a new Cluster.
-	defer e.profile(ctx, "declare", fmt.Sprintf("profile?seconds=%.0f", 1+e.window.Seconds()/3)).Wait()
-	began, cpu := time.Now(), e.sum((*proc).cpu)
-	if err := e.declare(ctx, e.clusters, e.clusters+10); err != nil {
-		return err
-	}
-	backoff.Sleep(ctx, e.window/3)
-	idle := s.cores.total() * time.Since(began).Seconds()
-	e.figures.add("all processes: CPU time for ten new Clusters, s", e.sum((*proc).cpu).total()-cpu.total()-idle)
 	return nil
 }
 
+// measureRate measures and reports one window with changes.
+func (e *estate) measureRate(ctx context.Context, name string) (sample, error) {
+	backoff.Sleep(ctx, e.window/4) // until the periodic work has changes to handle
+	silences := e.silences()
+	s, err := e.observe(ctx, name, true)
+	if err != nil {
+		return s, err
+	}
+	e.figures.add(name+": changes a second that were made", s.changes)
+	e.addMeans(name+" CPU, % of a core", s.cores, 100)
+	each := usage{}
+	for role, cores := range s.cores {
+		each[role] = (cores - e.idle[role]) / (s.changes + 1/probeEvery.Seconds())
+	}
+	e.addMeans(name+" CPU time above idle, µs for a change in the estate", each, 1e6)
+	e.figures.add(fmt.Sprintf("%s: cores in use, of %d", name, runtime.NumCPU()), s.cores.total())
+	e.figures.add(name+": a change reaches the last relay's data plane, p50, ms", 1000*s.delays[len(s.delays)/2])
+	e.figures.add(name+": a change reaches the last relay's data plane, p99, ms", 1000*s.delays[len(s.delays)*99/100])
+	e.figures.add(name+": clusters that a relay took for silent", e.silences()-silences)
+	return s, nil
+}
+
+func (e *estate) measurePeak(ctx context.Context) error {
+	peak, stop := context.WithCancel(ctx)
+	e.spawn(peak, "changing endpoints", func(ctx context.Context) error { return e.churn(ctx, e.peak-e.changes) })
+	_, err := e.measureRate(ctx, "peak")
+	stop()
+	e.addMeans("highest resident memory, MB", e.sum((*proc).peak), 1e-6)
+	backoff.Sleep(ctx, e.window/2) // the faults must not overlap the peak
+	return cmp.Or(err, e.probeAll(ctx))
+}
+
 func (e *estate) measureChurn(ctx context.Context) error {
-	backoff.Sleep(ctx, e.window/6) // until the periodic work has changes to handle
-	s, err := e.observe(ctx, "changes", true)
+	s, err := e.measureRate(ctx, "steady")
 	if err != nil {
 		return err
 	}
-	e.figures.add("changes a second", s.changes)
-	e.addMeans("CPU with changes, % of a core", s.cores, 100)
-	e.addMeans("peak resident memory, MB", e.sum((*proc).peak), 1e-6)
-	e.figures.add("all processes: CPU time for each change, ms", 1000*s.cores.total()/s.changes)
-	e.figures.add(fmt.Sprintf("all processes: cores in use, of %d", runtime.NumCPU()), s.cores.total())
-	e.figures.add("a change reaches the last relay's data plane, p50, ms", 1000*s.delays[len(s.delays)/2])
-	e.figures.add("a change reaches the last relay's data plane, p99, ms", 1000*s.delays[len(s.delays)*99/100])
-
 	began := time.Now()
 	if _, err := e.procs["server"][0].get(ctx, "/status"); err != nil {
 		return err
 	}
 	e.figures.add("a server's status, ms", 1000*time.Since(began).Seconds())
+	if e.readers == 0 {
+		return nil
+	}
 
 	ctx, stopReaders := context.WithCancel(ctx)
 	defer stopReaders()
@@ -198,7 +216,7 @@ func (e *estate) measureChurn(ctx context.Context) error {
 }
 
 func (e *estate) restartServer(ctx context.Context) error {
-	p, began := e.procs["server"][0], time.Now()
+	p, began, silences := e.procs["server"][0], time.Now(), e.silences()
 	p.kill()
 	if err := e.start(ctx, p); err != nil {
 		return err
@@ -212,7 +230,7 @@ func (e *estate) restartServer(ctx context.Context) error {
 	}
 	e.figures.add("restart: the server is ready, with all feeds and its agents, s", time.Since(began).Seconds())
 	backoff.Sleep(ctx, e.window/3) // the next fault must not overlap this one
-	e.figures.add("until now: clusters that a relay took for silent", e.silences())
+	e.figures.add("restart: clusters that a relay took for silent", e.silences()-silences)
 	return nil
 }
 
@@ -238,8 +256,8 @@ func (e *estate) loseRegion(ctx context.Context) error {
 	e.figures.add("region lost: the other servers are ready, with all agents, s", time.Since(began).Seconds())
 	e.figures.add("region lost: clusters that a relay took for silent", e.silences()-silences)
 	peak := e.sum((*proc).peak)
-	e.figures.add("region lost: peak resident memory of each server, MB", peak["server"]/1e6/float64(len(left)))
-	e.figures.add("region lost: peak resident memory of each relay, MB", peak["relay"]/1e6/float64(e.relays))
+	e.figures.add("region lost: highest resident memory of each server, MB", peak["server"]/1e6/float64(len(left)))
+	e.figures.add("region lost: highest resident memory of each relay, MB", peak["relay"]/1e6/float64(e.relays))
 	return nil
 }
 

@@ -33,12 +33,13 @@ func (e *estate) start(ctx context.Context, p *proc) error {
 	}
 	defer out.Close()
 	ctx, cancel := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, e.pentad, p.role, "--config", e.path(p.name+".json"))
+	// This process stands for hundreds of machines. With only an equal share of the CPU, its agents would time out first.
+	cmd := exec.CommandContext(ctx, "nice", "-n", "5", e.pentad, p.role, "--config", e.path(p.name+".json"))
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		cancel()
-		return fmt.Errorf("start %s: %w: run make build, or set -pentad", p.name, err)
+		return fmt.Errorf("start %s: %w", p.name, err)
 	}
 	ended := make(chan struct{})
 	p.pid, p.kill = cmd.Process.Pid, func() { cancel(); <-ended }

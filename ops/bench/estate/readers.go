@@ -23,6 +23,7 @@ func (e *estate) startReaders(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var followers []*feed.Follower
 	for i := range e.readers {
 		id, err := identity.Load(e.issue(identity.RoleRelay, fmt.Sprintf("%s/reader-%d", clusterName(i%e.clusters), i)))
 		if err != nil {
@@ -39,9 +40,11 @@ func (e *estate) startReaders(ctx context.Context) error {
 			return err
 		}
 		e.spawn(ctx, "a reader", follower.Run)
-		if err := until(ctx, func() error { return e.readsAll(follower, set) }); err != nil {
-			return err
-		}
+		followers = append(followers, follower)
+		e.check(until(ctx, func() error { return e.readsAll(followers[0], set) })) // only the first one fetches everything
+	}
+	for _, follower := range followers {
+		e.check(until(ctx, func() error { return e.readsAll(follower, set) }))
 	}
 	return nil
 }
