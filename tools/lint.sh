@@ -9,6 +9,10 @@ if [ -n "$unformatted" ]; then
 	printf 'not gofmt-ed (run gofmt -w on them):\n%s\n' "$unformatted" >&2
 	exit 1
 fi
+if git grep -n -E '^(<{7}|>{7}) ' >&2; then
+	echo 'these lines are markers of a merge conflict: resolve it' >&2
+	exit 1
+fi
 # One run covers the files of all build tags, except process/planted/off.go, which only has a constant.
 (cd tools && go build -o ../.bin/lint ./lint)
 .bin/lint -tags planted,e2e,mosn,dubbo ./...
