@@ -39,13 +39,13 @@
 //   - The feeds of clusters: pod ranges, and whether a single port is named. Cluster.status: the condition AddressesUnique.
 //   - Registry.spec: import.resolveHostNames, consul.tags and redis.sentinelPrimary.
 //   - The feeds of clusters: the settings of Dubbo's providers.
-//   - TrafficShift.spec: checks[].maxMeanLatency.
+//   - TrafficShift.spec: checks[].maxMeanLatency and moves[].toPrimary. Extensions, and queries before the start.
 //   - The condition Served of Clusters and ServicePolicies.
 //   - ServicePolicy.spec: endpointsPerCaller, gateway.allowEscapedSlashes, gateway.allowUnderscores, and the timeout 0s in routes.
 //   - Unitization.spec.key: the function CRC32, and form. Guards state the forms that they know.
 //   - A Switchover that ends while its cells have no ready instance is not Ready.
 //   - metadata.ownerReferences take effect when an owner is deleted.
-//   - Store.spec: maintenance, and the condition KeepersInCharge.
+//   - Store.spec: maintenance and elasticMember, and the condition KeepersInCharge.
 //   - The condition Writable of Unitizations and Stores.
 //   - Cluster.spec: serviceAccounts, and certificates for ServiceAccount tokens. A full list of certificates drops replaced ones.
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.

@@ -181,7 +181,7 @@ type saleDecision struct {
 func saleDecisions() []saleDecision {
 	return []saleDecision{
 		{action: v1alpha1.ShiftApprove, label: msg("Approve"), class: "primary",
-			effect: msg("The shift begins at its start. The approval includes the moves of shards, out and back.")},
+			effect: msg("The shift begins at its start. The approval includes the moves of shards and primaries, out and back.")},
 		{action: v1alpha1.ShiftResume, label: msg("Resume"), effect: msg("The ramp begins again.")},
 		{action: v1alpha1.ShiftRollback, label: msg("Roll back"), class: "danger",
 			effect: msg("The weights go back, as far as the old centers have room. The shards stay.")},
