@@ -123,7 +123,7 @@ bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, bui
 	@$(GO) build -o $(BIN)/bench ./ops/bench
 	@exec $(BIN)/bench $(BENCHFLAGS)
 
-bench-estate: build ## measure 500 clusters with 2 million endpoints, and a tenth of that (Linux, 12 GB, 7 minutes; BENCHFLAGS=-h lists flags)
+bench-estate: build ## measure 500 clusters with 2 million endpoints, and a tenth of that (Linux, 8 GB, over 2 cores; BENCHFLAGS=-h lists flags)
 	@$(GO) build -o $(BIN)/bench-estate ./ops/bench/estate
 	@exec $(BIN)/bench-estate -pentad $(PENTAD) $(BENCHFLAGS)
 

@@ -115,9 +115,9 @@ func (o options) validate() error {
 // memory estimates the bytes that a run needs, with its files. The factors are rounded up from measured peaks.
 func (o options) memory() float64 {
 	endpoints, clusters := float64(o.endpoints), float64(o.clusters)
-	server := 80e6 + 0.5e6*clusters + 400*endpoints
-	relay := 30e6 + 700*endpoints
-	agents := 3e6*clusters + 900*endpoints
+	server := 200e6 + 0.3e6*clusters + 200*endpoints
+	relay := 100e6 + 400*endpoints
+	agents := 150e6 + 2.5e6*clusters + 400*endpoints
 	return float64(len(places))*server + float64(o.relays)*relay + agents + float64(o.readers)*(1e6+10e3*clusters)
 }
 
