@@ -87,7 +87,7 @@ benchmarks() {
 	step "installing real servers" make build e2e-deps
 	step "the benchmark beside etcd" make bench-etcd \
 		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
-	step "the benchmark of an estate" make bench-estate BENCHFLAGS='-clusters 50 -endpoints 2000 -changes 20 -peak 50 -readers 2 -window 1s'
+	step "the benchmark of an estate" make bench-estate BENCHFLAGS='-tenth=false -clusters 5 -endpoints 200 -changes 2 -peak 5 -readers 2 -window 1s'
 	step "benchmarks with real data planes" tools/e2e-dataplanes.sh "${once[@]}"
 	# tools/e2e-dataplanes.sh sets up the data planes. Consul is left out, because its build takes too long.
 	mapfile -t packages < <(git grep -lE '^func Benchmark' -- '*_test.go' ':!e2e-multicluster/dataplanes' ':!agents/consul' |
