@@ -160,7 +160,7 @@ func (f *Follower) keep(ctx context.Context, p *followed) {
 			defer close(over)
 			f.awaitNoNeed(sctx, p, cancel)
 		}()
-		err := f.stream(sctx, p)
+		err := f.stream(sctx, p, retry)
 		cancel(nil)
 		<-over
 		if ctx.Err() != nil {
@@ -181,13 +181,13 @@ func (f *Follower) keep(ctx context.Context, p *followed) {
 }
 
 // stream follows a peer over one stream until it breaks.
-func (f *Follower) stream(ctx context.Context, p *followed) error {
+func (f *Follower) stream(ctx context.Context, p *followed, retry *redial) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f.mu.Lock()
 	peer := p.peer
 	f.mu.Unlock()
-	conn, err := dial(peer, f.cfg.Dialer)
+	conn, err := retry.dial(peer, f.cfg.Dialer)
 	if err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ func (p *Publisher) keep(ctx context.Context, peer *published) {
 	retry := newRedial()
 	for ctx.Err() == nil {
 		began := time.Now()
-		err := p.connect(ctx, peer)
+		err := p.connect(ctx, peer, retry)
 		if peer.ended(err) {
 			p.cfg.Log.Info("stopped publishing feeds to a peer", "peer", peer.peer.Name, "error", err)
 		}
@@ -137,8 +137,8 @@ func (p *Publisher) keep(ctx context.Context, peer *published) {
 }
 
 // connect opens a connection, and publishes over it whenever it is the peer's turn, until the connection breaks.
-func (p *Publisher) connect(ctx context.Context, peer *published) error {
-	conn, err := dial(peer.peer, p.cfg.Dialer)
+func (p *Publisher) connect(ctx context.Context, peer *published, retry *redial) error {
+	conn, err := retry.dial(peer.peer, p.cfg.Dialer)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ import (
 const (
 	// RetryMost is the longest pause between two tries to reach a peer, so a peer that was replaced is found again within it.
 	RetryMost = 150 * time.Millisecond
+	// ConnectTimeout limits one try to reach a peer, and patientTimeout a try with Patient.
+	ConnectTimeout, patientTimeout = 2 * time.Second, 16 * time.Second
 	// MaxMessage is the largest message that a server takes, in bytes.
 	MaxMessage = 4 << 20
 
@@ -47,10 +49,7 @@ func Dial(address string, config *tls.Config, dialer Dialer, options ...grpc.Dia
 	}
 	all := []grpc.DialOption{
 		grpc.WithTransportCredentials(creds),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.3, MaxDelay: RetryMost},
-			MinConnectTimeout: 2 * time.Second,
-		}),
+		connectWithin(ConnectTimeout),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: pingTimeout}),
 		grpc.WithStaticStreamWindowSize(streamWindow), grpc.WithStaticConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage)),
@@ -61,6 +60,26 @@ func Dial(address string, config *tls.Config, dialer Dialer, options ...grpc.Dia
 		all = append(all, grpc.WithContextDialer(dialer))
 	}
 	return grpc.NewClient("passthrough:///"+address, append(all, options...)...)
+}
+
+func connectWithin(timeout time.Duration) grpc.DialOption {
+	return grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.3, MaxDelay: RetryMost},
+		MinConnectTimeout: timeout,
+	})
+}
+
+// Patient returns options for Dial that wait longer for a peer that has accepted the connection. If thousands of clients gave up their
+// handshakes with an overloaded server and began new ones, none would finish. dialer may be nil.
+func Patient(dialer Dialer) []grpc.DialOption {
+	return []grpc.DialOption{connectWithin(patientTimeout), grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, ConnectTimeout) // TCP's own retries grow too slow to notice the end of a partition
+		defer cancel()
+		if dialer == nil {
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}
+		return dialer(ctx, address)
+	})}
 }
 
 // ServerOptions returns what the server at the other end of Dial needs.
