@@ -111,6 +111,9 @@ func (s *Sale) unharmed() Finding {
 	if float64(all-failed) < answeredShare*float64(all) {
 		f.violation("%d calls failed, such as %s", failed, last)
 	}
+	if excused > all/10 {
+		f.violation("too many calls failed while the machine stalled to judge this: repeat the drill on a quieter machine")
+	}
 	f.Measured = fmt.Sprintf("in %s: %s; to units: %d of %d%s", r.Center, s.mostImportant(&f, r.During, r.Center), all-failed, all, besides(excused))
 	return f
 }

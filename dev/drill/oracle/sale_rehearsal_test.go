@@ -36,6 +36,10 @@ func TestEachBrokenPromiseOfALoadTestIsFound(t *testing.T) {
 		"a coupon is in a real store":   {oracle.RuleTestRows, func(h *oracle.History) { h.Units.Stored[0].ID = oracle.TestWrite + "99-coupon" }},
 		"an important call is shed":     {oracle.RuleUnharmed, func(h *oracle.History) { fail(h, 18, 1, 1, record.CauseOverloaded) }},
 		"a real order fails":            {oracle.RuleUnharmed, func(h *oracle.History) { fail(h, 18, 0, 1, record.CauseAnswer) }},
+		"stalls excuse a third of the orders": {oracle.RuleUnharmed, func(h *oracle.History) {
+			fail(h, 18, 0, 1, record.CauseDeadline)
+			h.Sale.Stalls = []oracle.Period{period(17.5, 18)}
+		}},
 	} {
 		h := rehearsed()
 		c.plant(&h)
