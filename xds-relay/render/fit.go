@@ -134,7 +134,7 @@ func (j routeJob) fit() (Resource, troubles, error) {
 func (j routeJob) effect(part omission) string {
 	switch s := j.service; {
 	case part == omitMarked && j.view.hasTwins(s) && !j.dubbo:
-		return "the calls of the load test are refused"
+		return "the calls of the load test are refused" // the controller of LoadTests looks for these words
 	case part == omitFreeze && s.Units != nil && slices.ContainsFunc(s.Units.Ranges, func(r catalog.Range) bool { return r.Frozen }):
 		return "only guards and stores refuse the writes of frozen shards"
 	case part == omitLanes && len(j.pools.lanes) > 0:

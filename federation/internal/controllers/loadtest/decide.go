@@ -37,6 +37,8 @@ type seen struct {
 	unable, unconfirmed string
 	// unserved names a service that can't take calls.
 	unserved string
+	// unrouted names a service whose routes a data plane may lack.
+	unrouted string
 	checks   []shift.Verdict
 	services []answers.TestedService
 	warnings []string
@@ -56,7 +58,7 @@ func (s seen) waits() string {
 	if !s.inForce {
 		return "not all relays have given the test to their data planes yet: see `pentad status`"
 	}
-	return cmp.Or(s.unable, s.unserved, s.unconfirmed, s.verdict().Why)
+	return cmp.Or(s.unable, s.unserved, s.unrouted, s.unconfirmed, s.verdict().Why)
 }
 
 // decider decides the steps of one test during one term of a leader. It uses no clock and no I/O.
@@ -134,6 +136,8 @@ func (d *decider) stopRunning(o *v1alpha1.LoadTest, s seen, now time.Time) *v1al
 		return stopping(v1alpha1.StopCheckBad, verdict.Why)
 	case s.unable != "", now.Sub(d.confirmed) >= unconfirmedFor:
 		return stopping(v1alpha1.StopUnsafe, cmp.Or(s.unable, s.unconfirmed))
+	case s.unrouted != "":
+		return stopping(v1alpha1.StopUnsafe, s.unrouted)
 	case now.Sub(d.good) >= unknownFor:
 		return stopping(v1alpha1.StopCheckUnknown, verdict.Why)
 	case now.Sub(d.since) >= o.Spec.MaxDuration.Duration:

@@ -46,6 +46,7 @@ func TestEachFaultPreventsTheStartAndStopsInTime(t *testing.T) {
 		"dead command":  {func(s *seen) { s.heartbeat = began.Add(-1500 * time.Millisecond) }, v1alpha1.StopNoHeartbeat, 0},
 		"old guard":     {func(s *seen) { s.unable = "x" }, v1alpha1.StopUnsafe, 0},
 		"missing guard": {func(s *seen) { s.unconfirmed = "x" }, v1alpha1.StopUnsafe, 5 * time.Second},
+		"no routes":     {func(s *seen) { s.unrouted = "x" }, v1alpha1.StopUnsafe, 0},
 		"changed plan":  {func(s *seen) { s.planChanged = true }, v1alpha1.StopUnsafe, 0},
 		"freeze":        {func(s *seen) { s.freeze = "x" }, v1alpha1.StopUnsafe, 0},
 		"slow relay":    {func(s *seen) { s.inForce = false }, v1alpha1.StopTimeUp, time.Minute},

@@ -74,6 +74,7 @@ func (w *watch) look(v contract.View, o *v1alpha1.LoadTest) seen {
 		s.freeze = f.Name
 	}
 	w.addServices(&s, v.Lookup(), o.Status.Chain)
+	w.addRoutes(&s, v.Lookup(), o.Status.Chain)
 	w.addGuards(&s, o)
 	w.addChecks(&s, v.Lookup(), o)
 	w.last = s
@@ -109,6 +110,16 @@ func (w *watch) addServices(s *seen, lookup v1alpha1.Lookup, chain []string) {
 		s.services = append(s.services, service)
 	}
 	w.calls.note(loads, s.at)
+}
+
+func (w *watch) addRoutes(s *seen, lookup v1alpha1.Lookup, chain []string) {
+	if w.env.Problems == nil {
+		return
+	}
+	var warning string
+	if s.unrouted, warning = judgeRoutes(chain, survey.NewServing(w.env.Problems(), lookup)); warning != "" {
+		s.warnings = append(slices.Clip(s.warnings), warning)
+	}
 }
 
 func (w *watch) addGuards(s *seen, o *v1alpha1.LoadTest) {
