@@ -221,7 +221,8 @@ func (r references) warnings(ctx context.Context, object, old v1alpha1.Object) [
 		services = r.services(policy.Spec.Service)
 	}
 	return slices.Concat(v1alpha1.Warnings(object, old, r.lookup(), services), r.policyWarnings(object, old), r.missingWarnings(ctx, object, old),
-		applicationWarnings(r.lookup(), object), gatewayWarnings(r.lookup(), object, old), changecontrol.Warnings(r.lookup(), object, time.Now()))
+		applicationWarnings(r.lookup(), object), gatewayWarnings(r.lookup(), object, old), reservedKeyWarnings(object, old),
+		changecontrol.Warnings(r.lookup(), object, time.Now()))
 }
 
 // catchUp waits until this replica has everything that was acknowledged before the call.
