@@ -222,6 +222,16 @@ func (s Steps) rates() (rates []float64) {
 	return append(rates, float64(s.To))
 }
 
+// warning describes a hold that is too short for the relays' default interval. The servers don't know the interval in use.
+func (s Steps) warning() string {
+	const intervals, defaultInterval = 6, 5 * time.Second
+	if s.Hold.Duration >= intervals*defaultInterval {
+		return ""
+	}
+	return fmt.Sprintf("steps.hold: %s: load reports lag behind the steps unless the relays' loadInterval is at most %s; with the default, use at least %s",
+		s.Hold.Duration, (s.Hold.Duration / intervals).Truncate(time.Millisecond), intervals*defaultInterval)
+}
+
 func (f *File) bounds() report.Bounds {
 	return report.Bounds{ErrorPercent: f.Good.MaxErrorPercent, MeanMillis: 1000 * f.Good.MaxMeanLatency.Seconds()}
 }

@@ -151,3 +151,12 @@ func TestEachHeaderGetsAKeyThatAllItsUnitizationsReserve(t *testing.T) {
 		t.Errorf("got the headers %v: %v", k.headers, err)
 	}
 }
+
+func TestAShortHoldNamesTheIntervalThatItNeeds(t *testing.T) {
+	for hold, want := range map[string]string{"3s": "at most 500ms", "20s": "at most 3.333s", "30s": ""} {
+		got := mustLoad(t, strings.Replace(example, "hold: 1s", "hold: "+hold, 1)).Steps.warning()
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", hold, got, want)
+		}
+	}
+}

@@ -60,6 +60,9 @@ func Run(ctx context.Context, c *client.Client, f *File, o Options) (*report.Rep
 	if o.CredentialFile == "" && (len(f.Requests) == 0 || len(config.Gateways) < len(f.Gateways)) {
 		return nil, process.Usagef("--credential-file is required if the file has no requests, or --gateway leaves gateways to other commands")
 	}
+	if warning := f.Steps.warning(); warning != "" {
+		o.say("WARNING  %s", warning)
+	}
 	name, credential, tests := f.Name+"-"+strings.ToLower(rand.Text()[:6]), mark.NewCredential(), c.LoadTests()
 	created, err := tests.Create(ctx, f.object(name, credential), metav1.CreateOptions{})
 	if err != nil {
@@ -105,7 +108,7 @@ func Run(ctx context.Context, c *client.Client, f *File, o Options) (*report.Rep
 			}
 		})
 	} else {
-		r.warn("another tool sent the load: check its errors too, because load reports count HTTP 4xx as successes, and miss what gateways refuse")
+		r.warn("another tool sent the load: check its errors too, because load reports count redirects and HTTP 4xx as successes, and miss what gateways refuse")
 	}
 	if r.record.End = r.measure(live, config.Start); ctx.Err() != nil {
 		r.record.End = "the command was interrupted"

@@ -40,6 +40,8 @@ type Request struct {
 	GRPC    string            `json:"grpc,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
 	Body    string            `json:"body,omitempty"`
+	// AllowRedirect counts a redirect as a success. By default it is an error, because a login page says nothing about capacity.
+	AllowRedirect bool `json:"allowRedirect,omitempty"`
 	// Weight is the request's share of the load. The default is 1.
 	Weight int `json:"weight,omitempty"`
 }

@@ -80,7 +80,7 @@ func TestHTTPRequestsCarryTheMarkAndTheKey(t *testing.T) {
 			}
 			w.Header().Set(reasonHeader, credential)
 			w.WriteHeader(http.StatusForbidden)
-		}, Request{Method: "PUT", Host: "example.com", Path: "/cart?user={key}", Headers: map[string]string{"cookie": "u={key}"}, Body: "{key}"}))
+		}, Request{AllowRedirect: true, Method: "PUT", Host: "example.com", Path: "/cart?user={key}", Headers: map[string]string{"cookie": "u={key}"}, Body: "{key}"}))
 		if sent.Ended != 60 || sent.ErrorPercent != 50 || sent.Error != "HTTP 403 (credential)" {
 			t.Errorf("TLS %v: got %+v", secure, sent)
 		}
@@ -150,5 +150,14 @@ func TestCancellingEndsALongPause(t *testing.T) {
 	c.Rates, c.Hold = []float64{0.001}, time.Hour
 	if err := whole(c, time.Now()).Run(ctx); err != nil || got.Load() != 1 {
 		t.Errorf("got %d requests and %v", got.Load(), err)
+	}
+}
+
+func TestARedirectToALoginPageIsAnError(t *testing.T) {
+	for status, want := range map[int]float64{http.StatusFound: 100, http.StatusPermanentRedirect: 100, http.StatusNotModified: 0} {
+		sent := sendAll(t, load(t, false, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", status) }, Request{Path: "/"}))
+		if sent.ErrorPercent != want || strings.Contains(sent.Error, "allowRedirect") != (want > 0) {
+			t.Errorf("status %d: got %+v, want %v %% errors", status, sent, want)
+		}
 	}
 }

@@ -76,8 +76,11 @@ func (c *Config) httpCaller(gateway *url.URL, r Request, secure *tls.Config, dia
 		if err := client.DoTimeout(request, response, c.Timeout); err != nil {
 			return err
 		}
-		if response.StatusCode() >= http.StatusBadRequest {
-			return fmt.Errorf("HTTP %d %s", response.StatusCode(), response.Header.Peek(reasonHeader))
+		switch status := response.StatusCode(); {
+		case status >= http.StatusBadRequest:
+			return fmt.Errorf("HTTP %d %s", status, response.Header.Peek(reasonHeader))
+		case fasthttp.StatusCodeIsRedirect(status) && !r.AllowRedirect:
+			return fmt.Errorf("HTTP %d: check the request's path and login, or set allowRedirect if a redirect is its normal answer", status)
 		}
 		return nil
 	}}
