@@ -1,7 +1,9 @@
 package shift
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 
 	"pentad.dev/pentad/crds/answers"
@@ -30,6 +32,18 @@ func explainProposal(out *answers.Shift, o *v1alpha1.TrafficShift, seen Seen) {
 	}
 	out.Proposal = new(Explain(o.AsProposed(), seen))
 	out.Proposal.PlanHash = o.Status.Proposal.PlanHash
-	out.Warnings = append([]string{fmt.Sprintf("an extension is not in force until `pentad shift approve %s`: %s", o.Name, DescribeProposal(o))},
-		out.Warnings...)
+	out.Warnings = append([]string{fmt.Sprintf("an extension is not in force until `pentad shift approve %s`: %s (proposal %s)",
+		o.Name, DescribeProposal(o), out.Proposal.PlanHash)}, out.Warnings...)
+}
+
+// Amend returns p with the values of the waiting proposal that p doesn't set. waiting may be nil.
+func Amend(waiting *v1alpha1.ShiftExtension, p v1alpha1.ShiftProposal) v1alpha1.ShiftProposal {
+	if waiting == nil {
+		return p
+	}
+	peaks := map[string]int64{}
+	maps.Copy(peaks, waiting.Peaks)
+	maps.Copy(peaks, p.Peaks)
+	p.End, p.Peaks = cmp.Or(p.End, waiting.End), peaks
+	return p
 }

@@ -55,3 +55,13 @@ func TestThePlanWarnsOfAQueryThatWouldStopTheRamp(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondProposalKeepsTheRestOfTheFirst(t *testing.T) {
+	waiting := &v1alpha1.ShiftExtension{End: "late", Peaks: map[string]int64{"a": 5, "b": 6}}
+	if got := Amend(waiting, v1alpha1.ShiftProposal{Peaks: map[string]int64{"b": 4}}); got.End != "late" || got.Peaks["a"] != 5 || got.Peaks["b"] != 4 {
+		t.Errorf("got %+v after a new peak", got)
+	}
+	if got := Amend(waiting, v1alpha1.ShiftProposal{End: "later"}); got.End != "later" || got.Peaks["b"] != 6 {
+		t.Errorf("got %+v after a new end", got)
+	}
+}
