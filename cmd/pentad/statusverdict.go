@@ -44,7 +44,7 @@ func writeApplicationsVerdict(out io.Writer, pages []page) {
 	plain.Line(out, "applications: %d NOT READY: %s: see pentad app list", len(all), plain.Few(all, shownLeft))
 }
 
-// writeActiveLoadTest tells whoever looks into an incident that some of the load is a test.
+// writeActiveLoadTest tells responders that some of the load is a test.
 func writeActiveLoadTest(out io.Writer, pages []page) {
 	if knows := bestInformed(pages); knows != nil && knows.LoadTest != nil {
 		t := knows.LoadTest

@@ -113,7 +113,7 @@ func TestOnePersonCountsOnceByTokenAndByCertificate(t *testing.T) {
 }
 
 // Servers know people only by name. SECURITY.md states this limit.
-func TestWhoeverIssuesCertificatesCanApproveUnderTwoNames(t *testing.T) {
+func TestTheHolderOfTheCAKeyCanApproveUnderTwoNames(t *testing.T) {
 	t.Parallel()
 	e := newTenantEstate(t, 1)
 	e.do(asAdmin, "PATCH estates/estate", twoApprovals).ok()

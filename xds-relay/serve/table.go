@@ -29,7 +29,7 @@ type table struct {
 	forms    map[resourceID]*forms
 	policies map[policyID]*policy
 	trials   map[*policy]struct{}
-	// divisions contains the assignments of which each stream gets a sample, by name (samples.go).
+	// divisions contains the assignments that are divided among streams, by name (samples.go).
 	divisions map[string]*division
 	// epochs says that resources have a since.
 	epochs bool

@@ -67,7 +67,7 @@ func (r references) unknownServices(policy *v1alpha1.ServicePolicySpec) (warning
 	return warnings
 }
 
-// suggestions returns the services of which a name may be a misspelling.
+// suggestions returns the services that a misspelled name may mean.
 func (c Config) suggestions(name string) []string {
 	if c.Services == nil || c.Exported != nil && c.Exported(name) {
 		return nil

@@ -28,7 +28,7 @@ func newVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Find changed, missing and reordered records",
-		Long: `Compare the files and the state of all servers, and check the hash chain. Whoever controls all servers can rewrite the chain,
+		Long: `Compare the files and the state of all servers, and check the hash chain. An attacker on all servers can rewrite the chain,
 so also give --copy or --head. The exit status is 1 for damage, and 3 if a check could not be made.`,
 		Args: cli.ExactArgs(),
 	}
