@@ -28,6 +28,7 @@ if [ -n "${RUN:-}" ]; then
 	fi
 	exec go test "${arguments[@]}" -run "$RUN" ./e2e-multicluster
 fi
-# Those that start Kubernetes clusters, data planes, registries, databases, older builds or a tutorial have targets of their own.
-mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes -e /registries -e /stores -e /versions -e /tutorials)
+# Those that start Kubernetes clusters, data planes, registries, databases, older builds, a tutorial, a browser or BIND have targets of their own.
+mapfile -t packages < <(go list -tags e2e ./e2e-multicluster/... | grep -v -e /kube/providers -e /clusters -e /dataplanes -e /registries -e /stores -e /versions -e /tutorials \
+	-e /browser -e /entries)
 go test -p 1 "${arguments[@]}" "${packages[@]}"
