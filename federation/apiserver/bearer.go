@@ -46,7 +46,7 @@ func bearerOf(ctx context.Context) *bearer {
 	return b
 }
 
-// TokenUser returns the user whom a request's token names, whomever it impersonates. It is empty for a request with a certificate.
+// TokenUser returns the username in a request's token, ignoring impersonation. It is empty for a request with a certificate.
 func TokenUser(r *http.Request) string {
 	if b := bearerOf(r.Context()); b != nil && b.user != nil {
 		return b.user.GetName()

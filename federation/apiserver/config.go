@@ -38,7 +38,7 @@ type Config struct {
 	Admit Admission
 	// Issuers sign the tokens that are accepted instead of a certificate.
 	Issuers []TrustedIssuer
-	// AdmitUser is Admit for the user whom a verified token names. It may be nil.
+	// AdmitUser is like Admit, for the username in a verified token. It may be nil.
 	AdmitUser func(name string, end func()) (done func(), err error)
 	Backend   Backend
 	// Events holds the events that are served read-only at /api/v1/events. If it is nil, there are none.

@@ -23,7 +23,7 @@ import (
 
 const maxIssuers = 16
 
-// Issuer says which tokens the API accepts, and whom they name. It is an item of jwt in Kubernetes' AuthenticationConfiguration.
+// Issuer configures which tokens the API accepts, and how their claims map to users. It is an item of jwt in Kubernetes' AuthenticationConfiguration.
 type Issuer = libraryv1.JWTAuthenticator
 
 // TrustedIssuer is an Issuer with its keys. The caller keeps them current.
@@ -32,7 +32,7 @@ type TrustedIssuer struct {
 	Keys   *signon.Keys
 }
 
-// Rules returns a digest of the fields that decide which tokens are accepted, and whom they name. The way to the provider is not among them.
+// Rules returns a digest of the settings that validate tokens and map claims. It leaves out the connection settings.
 func (t TrustedIssuer) Rules() string {
 	rules := forLibrary(t.Issuer)
 	rules.Issuer = library.Issuer{Audiences: slices.Sorted(slices.Values(rules.Issuer.Audiences))}

@@ -20,7 +20,7 @@ const (
 	glassHint  = "`pentad break-glass --reason TEXT`"
 )
 
-// Request says who asks for a change, and when.
+// Request holds the user and the time of a change.
 type Request struct {
 	// Lookup and Incarnation describe the state before the change.
 	Lookup      v1alpha1.Lookup

@@ -44,7 +44,7 @@ func UnverifiedClaims(token string) (c Claims, _ error) {
 	return Claims{}, errors.New("it is not a JSON Web Token")
 }
 
-// Tokens are the secrets of a user who has signed in.
+// Tokens are the secrets of a signed-in user.
 type Tokens struct {
 	ID string `json:"idToken"`
 	// Refresh is empty if the provider gave none.
