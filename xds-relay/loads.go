@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/xds-relay/lrs"
 	"pentad.dev/pentad/xds-relay/render"
 	"pentad.dev/pentad/xds-relay/serve"
@@ -24,6 +25,8 @@ const (
 	connectWithin = 2 * time.Second
 	// behindPercent is the share of data planes that may lack a revision that counts as in force. One that hangs must not stop a ramp.
 	behindPercent = 10
+	// earlyEvery is how often the servers get the totals of a load test's services, so that its checks see failures at once.
+	earlyEvery = 250 * time.Millisecond
 )
 
 // loads takes the load reports of data planes, and publishes their sums to the servers.
@@ -60,6 +63,7 @@ func (r *Relay) openLoads(metrics process.Metrics) error {
 	l.writer = load.NewWriter(set.Log(load.FeedID(r.identity.ID().Name, rand.Uint32())), r.config.loadInterval())
 	if l.server, err = lrs.New(lrs.Config{
 		Interval: r.config.loadInterval(), Resolve: l.resolve, Track: l.track, Add: l.writer.Add, Metrics: metrics,
+		Urgent: func() bool { return len(l.tested()) > 0 },
 		Identity: func(ctx context.Context) (string, error) {
 			caller, err := identity.Caller(ctx)
 			return caller.String(), err
@@ -128,12 +132,21 @@ func (l *loads) run(ctx context.Context) error {
 		if l.serving.IsZero() { // data planes must not report for long to a relay that the servers don't know
 			next = min(next, time.Second)
 		}
-		select {
-		case <-ctx.Done():
+		if !l.wait(ctx, time.Now().Add(next)) {
 			return group.Wait()
-		case <-time.After(next):
 		}
 	}
+}
+
+// tested returns the services of the load test that prepares or runs.
+func (l *loads) tested() []string { return l.pipeline.latest.Load().GetLoadTest().GetServices() }
+
+// wait waits until a time, and meanwhile writes the totals of tested services. It returns false if ctx has ended.
+func (l *loads) wait(ctx context.Context, until time.Time) bool {
+	for !l.serving.IsZero() && len(l.tested()) > 0 && time.Until(until) > earlyEvery && backoff.Sleep(ctx, earlyEvery) {
+		l.logFailure(l.writer.WriteEarly(l.status, l.tested()))
+	}
+	return backoff.Sleep(ctx, time.Until(until))
 }
 
 func (l *loads) write() {
@@ -147,7 +160,11 @@ func (l *loads) write() {
 	}
 	l.count(census.DataPlanes, l.server.Reporters())
 	l.status.Starting = time.Since(l.serving) < connectWithin
-	if err := l.writer.Write(l.status); err != nil {
+	l.logFailure(l.writer.Write(l.status))
+}
+
+func (l *loads) logFailure(err error) {
+	if err != nil {
 		l.log.Error("can't write the load feed, so the servers keep older figures", "error", err)
 	}
 }

@@ -5,8 +5,11 @@ package dataplanes
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +19,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/xds-relay/lrs"
 )
 
 func TestAGatewayRefusesTheMarkAfterAStopAndWithoutAQuorum(t *testing.T) {
@@ -53,6 +57,52 @@ func TestAGatewayRefusesTheMarkAfterAStopAndWithoutAQuorum(t *testing.T) {
 	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(10 * lookEach) { // relays find the last server
 		f.must(gateway.reaches("403", anyMethod, mark.Header, credential))
 	}
+}
+
+// BenchmarkLoadTestStop measures the time from the first failure of a real call until a gateway refuses the mark. The floor is an operator's
+// stop. Relays have their default interval.
+func BenchmarkLoadTestStop(b *testing.B) {
+	f := &fleet{estate: startEstate(b), arrivals: map[string][]arrival{}}
+	orders := f.service("orders", f.instance("hz-1", nil))
+	f.more = func() []object { return []object{orders} }
+	f.register()
+	f.applyPolicies(ordersPolicy("gateway: {hosts: [" + publicHost + "], port: http}"))
+	gateway := f.throughGateway()
+	var failing atomic.Bool
+	f.calling.Go(func() {
+		for ; f.ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+			gateway.call(anyMethod, "x-fail", map[bool]string{true: "hz-1", false: "none"}[failing.Load()])
+		}
+	})
+	measure := func(want v1alpha1.StopReason, cause func(name string)) time.Duration {
+		name, credential := f.runLoadTest(func(credential string) error { return gateway.reaches("hz-1", anyMethod, mark.Header, credential) })
+		time.Sleep(rand.N(lrs.DefaultInterval)) // a test starts just after a report
+		begun := time.Now()
+		cause(name)
+		for gateway.reaches("403", anyMethod, mark.Header, credential) != nil && time.Since(begun) < patience {
+			time.Sleep(5 * time.Millisecond)
+		}
+		took := time.Since(begun)
+		test, err := f.operator.LoadTests().Get(f.ctx, name, metav1.GetOptions{})
+		if f.must(err); test.Status.Reason != want {
+			b.Fatalf("the test is %s (%s), want the reason %s", test.Status.Phase, test.Status.Message, want)
+		}
+		return took
+	}
+	floor := measure(v1alpha1.StopRequested, func(name string) {
+		_, err := f.operator.LoadTests().Stop(f.ctx, name, "enough")
+		f.must(err)
+	})
+	var times []time.Duration
+	for b.Loop() {
+		times = append(times, measure(v1alpha1.StopCheckBad, func(string) { failing.Store(true) }))
+		failing.Store(false)
+	}
+	slices.Sort(times)
+	median := times[len(times)/2]
+	b.ReportMetric(median.Seconds(), "median-s")
+	b.ReportMetric(slices.Max(times).Seconds(), "longest-s")
+	b.ReportMetric(median.Seconds()/floor.Seconds(), "x-operator")
 }
 
 func (f *fleet) showsMarkedLoad() error {

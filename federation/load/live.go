@@ -57,8 +57,16 @@ func (s *serviceSums) troubled() bool {
 }
 
 // noteRecent stores the calls that a relay's new record adds. A report may just miss a record, so the earlier calls stay while there are no
-// new ones and the rates still have some.
+// new ones and the rates still have some. An early record lacks the reports of most data planes, so its calls wait for the step's end.
 func (s *serviceSums) noteRecent(r *relaySums, added map[Target]Counts, now calls) {
+	for to, c := range s.early[r] {
+		added[to] = added[to].Add(c)
+	}
+	if now.early {
+		s.early[r] = added
+		return
+	}
+	delete(s.early, r)
 	if len(added) > 0 {
 		s.recent[r] = added
 		return

@@ -74,3 +74,36 @@ func TestMarkedCallsChangeNoOtherFigure(t *testing.T) {
 		t.Errorf("got %+v, %v and %+v, want %+v, no trouble and %+v", got, troubled, centers, want, wantCenters)
 	}
 }
+
+func TestEarlyRecordsRaiseTotalsAtOnceAndHideNoFailure(t *testing.T) {
+	set, id, status := must(feed.OpenSet("", feed.Options{})), FeedID("vm/one", 1), Status{Center: "a"}
+	r, w := NewReader(set), NewWriter(set.Log(id), time.Minute)
+	early := func(s Status) error { return w.WriteEarly(s, []string{"orders"}) }
+	for i, step := range []struct {
+		reported Counts
+		write    func(Status) error
+		// orders and pay count the calls in the totals. Only orders is written early.
+		orders, pay uint64
+		troubled    Counts
+	}{
+		{Counts{}, w.Write, 0, 0, Counts{}},
+		{Counts{Failed: 2}, early, 2, 0, Counts{}},
+		{Counts{Succeeded: 1}, early, 3, 0, Counts{}},
+		{Counts{}, w.Write, 3, 3, Counts{Failed: 2, Succeeded: 1}},
+		{Counts{Succeeded: 1}, early, 4, 3, Counts{Failed: 2, Succeeded: 1}},
+		{Counts{}, w.Write, 4, 4, Counts{}},
+	} {
+		for _, service := range []string{"orders", "pay"} {
+			w.Add([]Report{{Service: service, Target: toShanghai, Counts: step.reported, Period: Period{Every: time.Minute}}})
+		}
+		if err := step.write(status); err != nil {
+			t.Fatal(err)
+		}
+		r.read(id)
+		orders, pay := r.Service("orders").Total(nil).Ended(), r.Service("pay").Total(nil).Ended()
+		troubled := r.Live().Troubled[Key{Service: "orders", From: "a", Center: "sh-a"}]
+		if orders != step.orders || pay != step.pay || troubled != step.troubled {
+			t.Errorf("step %d: got %d, %d and %+v, want %d, %d and %+v", i, orders, pay, troubled, step.orders, step.pay, step.troubled)
+		}
+	}
+}

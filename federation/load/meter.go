@@ -13,6 +13,8 @@ type Period struct {
 	Covers time.Duration
 	// Every is the time between two reports of this data plane. It must be above 0.
 	Every time.Duration
+	// Next is the time until the next report if the interval changes now, and otherwise 0.
+	Next time.Duration
 }
 
 // meter counts the reports of one relay's data planes. Its memory grows with the number of targets, but not with the number
@@ -68,7 +70,10 @@ func (m *meter) add(service string, to Target, c Counts, now time.Duration, p Pe
 		p.Covers = p.Every
 	}
 	end := now + p.Covers
-	if p.Covers > 2*p.Every { // the report follows an outage, and the next one will come at the usual time
+	switch {
+	case p.Next > 0:
+		end = now + p.Next
+	case p.Covers > 2*p.Every: // the report follows an outage, and the next one will come at the usual time
 		end = now + p.Every
 	}
 	for from := now; from < end; {
@@ -101,16 +106,31 @@ func (m *meter) changes(now time.Duration) map[string]calls {
 		if !changed {
 			continue
 		}
-		c := calls{until: now, rows: make(map[Target]row, len(rows))}
-		for to, t := range rows {
-			c.rows[to] = t.row
-		}
-		if out[service] = c; len(rows) == 0 {
+		if out[service] = (calls{until: now, rows: m.rows(service)}); len(rows) == 0 {
 			delete(m.services, service)
 		}
 	}
 	clear(m.changed)
 	return out
+}
+
+// early returns the present totals of those services that got reports in this step. Their rates stay as they are.
+func (m *meter) early(services []string, now time.Duration) map[string]calls {
+	out := map[string]calls{}
+	for _, service := range services {
+		if m.changed[service] {
+			out[service] = calls{until: now, rows: m.rows(service), early: true}
+		}
+	}
+	return out
+}
+
+func (m *meter) rows(service string) map[Target]row {
+	rows := make(map[Target]row, len(m.services[service]))
+	for to, t := range m.services[service] {
+		rows[to] = t.row
+	}
+	return rows
 }
 
 // advance takes the rate of a step, and drops earlier steps. It reports whether the rate has changed.

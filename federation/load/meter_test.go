@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -26,7 +27,7 @@ func TestSteadyCallsGiveASteadyRate(t *testing.T) {
 			for at := time.Duration(random.Int64N(int64(every))); at < 5*time.Minute; {
 				covers := every + time.Duration(random.IntN(50))*time.Millisecond
 				at += covers
-				reports = append(reports, report{at, Period{covers, every}})
+				reports = append(reports, report{at, Period{Covers: covers, Every: every}})
 			}
 		}
 		slices.SortFunc(reports, func(a, b report) int { return int(a.at - b.at) })
@@ -48,7 +49,7 @@ func TestSteadyCallsGiveASteadyRate(t *testing.T) {
 
 func TestAReportAfterAnOutageIsDividedByTheTimeThatItCovers(t *testing.T) {
 	m := newMeter(time.Second)
-	m.add("orders", toShanghai, Counts{Issued: 6000}, time.Minute, Period{time.Minute, time.Second})
+	m.add("orders", toShanghai, Counts{Issued: 6000}, time.Minute, Period{Covers: time.Minute, Every: time.Second})
 	if got := m.changes(61 * time.Second)["orders"].rows[toShanghai]; got.totals.Issued != 6000 || math.Abs(got.rate.Issued-100) > 1e-6 {
 		t.Errorf("got %+v, want 6000 calls and 100 a second", got)
 	}
@@ -70,5 +71,26 @@ func TestWithoutCallsNothingChangesUntilTheServiceIsForgotten(t *testing.T) {
 	}
 	if got, changed := m.changes(idleFor + time.Second)["orders"]; !changed || len(got.rows) > 0 || len(m.services) > 0 {
 		t.Errorf("got %v, and the meter keeps %v", got, m.services)
+	}
+}
+
+func TestTheRateStaysWhenTheIntervalChanges(t *testing.T) {
+	const step = 5 * time.Second
+	m, every, due, rate := newMeter(step), step, 2*time.Second, 0.0
+	for now := time.Second; now < time.Minute; now += time.Second {
+		if now%step == 0 {
+			if c, changed := m.changes(now)["orders"]; changed {
+				rate = c.rows[toShanghai].rate.Issued
+			}
+			if now > step && math.Abs(rate-100) > 1e-6 {
+				t.Errorf("at %s the rate is %.0f, want 100", now, rate)
+			}
+		}
+		if now == due {
+			next := map[time.Duration]time.Duration{17 * time.Second: time.Second, 33 * time.Second: step}[now]
+			m.add("orders", toShanghai, Counts{Issued: uint64(100 * every.Seconds())}, now, Period{Covers: every, Every: every, Next: next})
+			every = cmp.Or(next, every)
+			due += every
+		}
 	}
 }

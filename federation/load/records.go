@@ -91,6 +91,8 @@ type calls struct {
 	// until is the time up to which the totals are counted, on the relay's clock.
 	until time.Duration
 	rows  map[Target]row
+	// early says that the record was written before the end of a step.
+	early bool
 }
 
 func encodeStatus(s Status) ([]byte, error) {
@@ -117,7 +119,7 @@ func decodeStatus(value []byte) (Status, error) {
 }
 
 func encodeCalls(c calls) ([]byte, error) {
-	m := &loadpb.Service{UntilMs: uint64(c.until.Milliseconds())}
+	m := &loadpb.Service{UntilMs: uint64(c.until.Milliseconds()), Early: c.early}
 	for to, r := range c.rows {
 		t := r.totals
 		out := &loadpb.Row{
@@ -159,7 +161,7 @@ func decodeCalls(service string, value []byte) (calls, error) {
 	if n := len(m.GetRows()); n > maxRows {
 		return calls{}, fmt.Errorf("rows: there are %d, at most %d are allowed", n, maxRows)
 	}
-	c := calls{until: time.Duration(m.GetUntilMs()) * time.Millisecond, rows: make(map[Target]row, len(m.GetRows()))}
+	c := calls{until: time.Duration(m.GetUntilMs()) * time.Millisecond, rows: make(map[Target]row, len(m.GetRows())), early: m.GetEarly()}
 	for i, in := range m.GetRows() {
 		t, now := in.GetTotals(), in.GetRate()
 		to := Target{in.GetCenter(), in.GetUnit(), int(in.GetImportance()), Track{in.GetCluster(), in.GetCanary()}, in.GetMarked()}

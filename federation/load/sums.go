@@ -43,10 +43,10 @@ type relaySums struct {
 
 type serviceSums struct {
 	latest map[*relaySums]calls
-	// recent has the real calls that the latest records have added.
-	recent map[*relaySums]map[Target]Counts
-	totals map[totalKey]Counts
-	tracks map[Track]Counts
+	// recent has the real calls of each relay's last step. early has those that early records have added since.
+	recent, early map[*relaySums]map[Target]Counts
+	totals        map[totalKey]Counts
+	tracks        map[Track]Counts
 	// overflow is true if calls were not counted, because the server has too many totals.
 	overflow bool
 }
@@ -121,7 +121,10 @@ func (s *sums) count(r *relaySums, name string, now calls, add bool) {
 	}
 	service := s.services[name]
 	if service == nil {
-		service = &serviceSums{latest: map[*relaySums]calls{}, recent: map[*relaySums]map[Target]Counts{}, totals: map[totalKey]Counts{}}
+		service = &serviceSums{
+			latest: map[*relaySums]calls{}, totals: map[totalKey]Counts{},
+			recent: map[*relaySums]map[Target]Counts{}, early: map[*relaySums]map[Target]Counts{},
+		}
 		s.services[name] = service
 	}
 	before := service.latest[r]
@@ -188,6 +191,7 @@ func (s *sums) forget(r *relaySums, name string) {
 	delete(r.services, name)
 	service := s.services[name]
 	delete(service.recent, r)
+	delete(service.early, r)
 	if delete(service.latest, r); len(service.latest) == 0 {
 		s.unused[name] = true
 	}

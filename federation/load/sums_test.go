@@ -212,7 +212,7 @@ func usable(t *testing.T, value []byte) {
 }
 
 func sampleRecord(rate float64) []byte {
-	return must(encodeCalls(calls{time.Minute, map[Target]row{{Center: "sh-a", Unit: "rz01", Importance: 0}: {time.Second, Counts{5, 4, 3, 2, 1, Mean{1, 2}, Mean{3, 4}}, Rate{Issued: rate}}}}))
+	return must(encodeCalls(calls{until: time.Minute, rows: map[Target]row{{Center: "sh-a", Unit: "rz01", Importance: 0}: {time.Second, Counts{5, 4, 3, 2, 1, Mean{1, 2}, Mean{3, 4}}, Rate{Issued: rate}}}}))
 }
 
 func TestDamagedRecordsLeaveTheFiguresUsable(t *testing.T) {

@@ -51,11 +51,18 @@ func (w *Writer) Add(reports []Report) {
 func (w *Writer) Next() time.Duration { return w.meter.step - time.Since(w.started)%w.meter.step }
 
 // Write writes the status and all changed figures in one commit. If nothing has changed, it makes no commit.
-func (w *Writer) Write(s Status) error {
+func (w *Writer) Write(s Status) error { return w.write(s, w.meter.changes) }
+
+// WriteEarly writes the status and the totals of some services before the step ends.
+func (w *Writer) WriteEarly(s Status, services []string) error {
+	return w.write(s, func(now time.Duration) map[string]calls { return w.meter.early(services, now) })
+}
+
+func (w *Writer) write(s Status, figures func(now time.Duration) map[string]calls) error {
 	w.writing.Lock()
 	defer w.writing.Unlock()
 	w.mu.Lock()
-	changed := w.meter.changes(time.Since(w.started))
+	changed := figures(time.Since(w.started))
 	w.mu.Unlock()
 	changes, err := changesOf(s, changed)
 	if err != nil {

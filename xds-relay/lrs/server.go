@@ -26,6 +26,8 @@ const (
 	DefaultInterval = 5 * time.Second
 	MinInterval     = 100 * time.Millisecond
 	MaxInterval     = time.Minute
+	// urgentInterval applies to Envoys while reports are urgent.
+	urgentInterval = time.Second
 )
 
 const (
@@ -52,10 +54,13 @@ func CheckInterval(d time.Duration) error {
 // that were dropped. It returns false if the cluster or the center is unknown. Its results must not share memory with its arguments.
 type Resolver func(cluster, center string) (service string, to load.Target, ok bool)
 
-// Config configures a Server. All fields but Track and Metrics are required.
+// Config configures a Server. All fields but Urgent, Track and Metrics are required.
 type Config struct {
 	// Interval is the time between two reports while there are few streams.
 	Interval time.Duration
+	// Urgent reports whether Envoys should report each second. gRPC libraries keep their interval, because they would need a new stream,
+	// and load would be unknown meanwhile.
+	Urgent func() bool
 	// Identity returns the identity in the caller's certificate.
 	Identity func(context.Context) (string, error)
 	Resolve  Resolver
@@ -190,7 +195,7 @@ func (s *Server) receive(st *stream, client loadStream) error {
 	if err := client.Send(response(every)); err != nil {
 		return err
 	}
-	pace := rate.NewLimiter(rate.Every(s.cfg.Interval/2), earlyReports)
+	pace := rate.NewLimiter(rate.Every(min(s.cfg.Interval, urgentInterval)/2), earlyReports)
 	for {
 		if err := st.next(client, &r); err != nil {
 			return err
@@ -203,12 +208,19 @@ func (s *Server) receive(st *stream, client loadStream) error {
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
+		due := s.charge(st, r.cost(), from)
+		changes := from.envoy && (4*due > 5*every || 4*every > 5*due)
+		if changes {
+			for i := range reports {
+				reports[i].Period.Next = due
+			}
+		}
 		if len(reports) > 0 {
 			s.cfg.Add(reports)
 		}
 		r.clusters, r.metadata = nil, nil // the stream may now wait for a minute
-		switch due := s.charge(st, r.cost()); {
-		case from.envoy && (4*due > 5*every || 4*every > 5*due):
+		switch {
+		case changes:
 			every = due
 			if err := client.Send(response(every)); err != nil {
 				return err
@@ -239,12 +251,16 @@ func (st *stream) next(client loadStream, r *request) error {
 	return nil
 }
 
-// charge sets the cost of a stream, and returns the interval.
-func (s *Server) charge(st *stream, cost int) time.Duration {
+// charge sets the cost of a stream, and returns its interval.
+func (s *Server) charge(st *stream, cost int, from sender) time.Duration {
+	least := s.cfg.Interval
+	if from.envoy && s.cfg.Urgent != nil && s.cfg.Urgent() {
+		least = min(least, urgentInterval)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cost, st.cost = s.cost-st.cost+cost, cost
-	return intervalFor(s.cost, s.cfg.Interval)
+	return intervalFor(s.cost, least)
 }
 
 func (s *Server) admit(st *stream) error {

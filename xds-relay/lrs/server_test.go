@@ -90,6 +90,31 @@ func TestTheIntervalGrowsWithTheCostOfReports(t *testing.T) {
 	}
 }
 
+func TestOnlyEnvoysReportEachSecondWhileReportsAreUrgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var urgent atomic.Bool
+		r := newRig(t)
+		r.cfg.Interval, r.cfg.Urgent = DefaultInterval, urgent.Load
+		goStream, _ := r.open("go", "gRPC Go")
+		envoy, _ := r.open("envoy", "envoy")
+		const reports = 5 * earlyReports
+		for _, want := range []time.Duration{urgentInterval, DefaultInterval} {
+			urgent.Store(want == urgentInterval)
+			_ = goStream.Send(report(calls("orders:grpc", "sh-a")))
+			for range reports {
+				_ = envoy.Send(report(calls("orders:grpc", "sh-a")))
+				time.Sleep(want)
+			}
+			if got := must(envoy.Recv()).GetLoadReportingInterval().AsDuration(); got != want {
+				t.Errorf("Envoy got the interval %s, want %s", got, want)
+			}
+		}
+		if got, want := r.issued.Load(), uint64(2*10*(reports+1)); got != want || r.Reporting() != 2 {
+			t.Errorf("got %d calls and %d open streams, want %d and 2", got, r.Reporting(), want)
+		}
+	})
+}
+
 func TestAStreamThatReportsWithoutPauseIsEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

@@ -128,7 +128,9 @@ type Service struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rows  []*Row                 `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
 	// until_ms is the end of the time that the totals cover, in milliseconds since the relay started.
-	UntilMs       uint64 `protobuf:"varint,2,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	UntilMs uint64 `protobuf:"varint,2,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	// early says that the relay wrote the record before the end of its interval, for a load test. From level 5.
+	Early         bool `protobuf:"varint,3,opt,name=early,proto3" json:"early,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -175,6 +177,13 @@ func (x *Service) GetUntilMs() uint64 {
 		return x.UntilMs
 	}
 	return 0
+}
+
+func (x *Service) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
 }
 
 // Row has the calls that went to one center, unit and track, or those that were dropped.
@@ -544,10 +553,11 @@ const file_federation_load_loadpb_load_proto_rawDesc = "" +
 	"\bstarting\x18\x05 \x01(\bR\bstarting\x12\x1f\n" +
 	"\vonly_served\x18\x06 \x03(\tR\n" +
 	"onlyServed\x12%\n" +
-	"\x0eonly_reporting\x18\a \x03(\tR\ronlyReporting\"M\n" +
+	"\x0eonly_reporting\x18\a \x03(\tR\ronlyReporting\"c\n" +
 	"\aService\x12'\n" +
 	"\x04rows\x18\x01 \x03(\v2\x13.pentad.load.v1.RowR\x04rows\x12\x19\n" +
-	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\"\x90\x02\n" +
+	"\buntil_ms\x18\x02 \x01(\x04R\auntilMs\x12\x14\n" +
+	"\x05early\x18\x03 \x01(\bR\x05early\"\x90\x02\n" +
 	"\x03Row\x12\x16\n" +
 	"\x06center\x18\x01 \x01(\tR\x06center\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x1e\n" +
