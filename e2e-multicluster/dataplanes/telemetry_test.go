@@ -122,6 +122,7 @@ func (o *observed) checkOutcomesOfHTTP() {
 		{"/web/404", "", "service=web outcome=client_error code=404"},
 		{"/web/500", "", "service=web outcome=error code=500"},
 		{"/web/503?reason=NO_PERMIT", "", "service=web outcome=NO_PERMIT code=503"},
+		{"/web/403?reason=MARK_MISSING", "", "service=web outcome=MARK_MISSING code=403"},
 		{"/web/409?reason=INVENTED", "", "service=web outcome=client_error code=409"},
 		{"/web/cut", "", "service=web outcome=error code=200"},
 		{"/nothing", "", "service= center= outcome=client_error code=404"},
@@ -153,6 +154,7 @@ func (o *observed) checkOutcomesOfGRPC() {
 		"5": "outcome=client_error grpc_code=NOT_FOUND", "9": "outcome=client_error grpc_code=FAILED_PRECONDITION",
 		"13": "outcome=error grpc_code=INTERNAL", "4": "outcome=error grpc_code=DEADLINE_EXCEEDED",
 		"FROZEN": "outcome=FROZEN", "WRONG_CELL": "outcome=WRONG_CELL", "BAD_SHARD": "outcome=BAD_SHARD", "NO_PERMIT": "outcome=NO_PERMIT",
+		"MARK_MISSING": "outcome=MARK_MISSING", "NO_KEY": "outcome=NO_KEY",
 	} {
 		// Without a message, the status comes in the headers.
 		_, _ = o.rpc("pay", "/early/"+how, "", false), o.rpc("pay", "/late/"+how, "", false)

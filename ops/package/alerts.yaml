@@ -236,14 +236,14 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "Relay {{ $labels.instance }} can't serve a service: see pentad services --problems"
+      summary: "Relay {{ $labels.instance }} can't serve a service: see pentad service list --problems"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#relays-dont-serve-a-service-fully
   - alert: PentadServicePartlyServed
     expr: pentad_xds_problems{reason!="NotServed"} > 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "Relay {{ $labels.instance }} has {{ $value }} problems of the kind {{ $labels.reason }}: see pentad services --problems"
+      summary: "Relay {{ $labels.instance }} has {{ $value }} problems of the kind {{ $labels.reason }}: see pentad service list --problems"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#relays-dont-serve-a-service-fully
   - alert: PentadPolicyRejected
     expr: pentad_xds_rejected_policies > 0
@@ -259,6 +259,14 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} has problems with the xDS server {{ $labels.upstream }}: see its status page"
       runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#an-upstream-has-problems
+  - alert: PentadReservedKeyRefused
+    expr: >-
+      sum by (service) (rate(envoy_pentad_calls_total{outcome="MARK_MISSING"}[5m])) > 0
+      or sum by (service) (rate(pentad_guard_refused_total{reason="MARK_MISSING"}[5m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "Calls to {{ $labels.service }} are refused: real users have keys that are reserved for load tests, or a service drops the mark"
+      runbook_url: file:///usr/share/doc/pentad/docs/troubleshooting.md#a-call-is-refused
   - alert: PentadShiftRolledBack
     expr: max by (shift) (pentad_server_shifts{phase="RolledBack"}) == 1
     labels: {severity: critical}

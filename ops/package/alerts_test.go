@@ -7,10 +7,11 @@ import (
 	"pentad.dev/pentad/process/suite"
 )
 
-func TestTheAlertsOfRecoveriesFireInPrometheus(t *testing.T) {
+func TestAlertsFireInPrometheus(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	suite.Need(t, err)
-	if out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", "testdata/recovery-alerts.yaml").CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(t.Context(), promtool, "test", "rules", "testdata/recovery-alerts.yaml", "testdata/mark-alerts.yaml")
+	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)
 	}
 }

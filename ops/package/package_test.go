@@ -163,7 +163,7 @@ func TestAlertsNameMetricsThatExistAndAreExplained(t *testing.T) {
 			if rule.Labels["severity"] == "" || rule.Annotations["summary"] == "" {
 				t.Errorf("%s has no severity or no summary", rule.Alert)
 			}
-			for _, metric := range regexp.MustCompile(`pentad_\w+`).FindAllString(rule.Expr, -1) {
+			for _, metric := range regexp.MustCompile(`\bpentad_\w+`).FindAllString(rule.Expr, -1) {
 				if !exists(strings.TrimSuffix(metric, "_bucket")) {
 					t.Errorf("%s: no process has the metric %s", rule.Alert, metric)
 				}

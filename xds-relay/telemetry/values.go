@@ -98,7 +98,7 @@ func first(operators ...operator) string {
 // of gRPC are those that Envoy counts as errors of a server.
 func outcome() string {
 	var byHeader, byMessage []string
-	for _, reason := range []string{"FROZEN", "WRONG_CELL", "BAD_SHARD", "NO_PERMIT"} {
+	for _, reason := range []string{"FROZEN", "WRONG_CELL", "BAD_SHARD", "NO_PERMIT", "MARK_MISSING", "NO_KEY"} {
 		byHeader = append(byHeader, "'"+reason+"'")
 		// A guard in a gRPC server has the reason in the details of the status, which Envoy can't read, and in its message.
 		begins := func(where string) string {
