@@ -103,16 +103,16 @@ func (s *membership) connect(address string) (*grpc.ClientConn, error) {
 func (s *membership) known() []Peer {
 	var all []Peer
 	founded := s.machine.Founded()
-	for _, p := range s.config.others() {
-		if !founded && s.machine.Server(p.Name) == nil {
-			all = append(all, p)
-		}
-	}
 	for _, r := range s.machine.Servers() {
 		if r.GetName() != s.config.Name {
 			all = append(all, Peer{
 				Name: r.GetName(), Place: process.Place{Region: r.GetRegion(), Center: r.GetCenter()}, Raft: r.GetRaft(), GRPC: r.GetGrpc(),
 			})
+		}
+	}
+	for _, p := range s.config.others() { // the table is read only once, because it may change meanwhile
+		if !founded && !slices.ContainsFunc(all, func(in Peer) bool { return in.Name == p.Name }) {
+			all = append(all, p)
 		}
 	}
 	return all
