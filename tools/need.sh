@@ -9,8 +9,8 @@ deps=${PENTAD_E2E_DEPS:-${XDG_CACHE_HOME:-$HOME/.cache}/pentad/e2e}
 need() {
 	if ! "${@:2}" --version >/dev/null 2>&1 && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
 		echo "installing $1"
-		apt-get install -y -q --no-install-recommends "$1" ||
-			{ apt-get update -q && apt-get install -y -q --no-install-recommends "$1"; } || true
+		local install=(apt-get install -y -q --no-install-recommends -o DPkg::Lock::Timeout=600 "$1") # another suite may be installing
+		"${install[@]}" || { apt-get update -q && "${install[@]}"; } || true
 	fi >&2
 }
 

@@ -84,6 +84,7 @@ kind-guides() { on_kind "the package under systemd, and the tutorial with kind" 
 # benchmarks runs each benchmark once, to see that it works. The figures of so short a run mean nothing.
 benchmarks() {
 	local packages once=(-run '^$' -bench . -benchtime 1x -short)
+	need_program wrk wrk
 	step "installing real servers" make build e2e-deps
 	step "the benchmark beside etcd" make bench-etcd \
 		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
