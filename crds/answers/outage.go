@@ -72,6 +72,8 @@ const (
 	OutageStale = "StaleDataPlanes"
 	// OutageCalls means that callers report failures.
 	OutageCalls = "CallsFail"
+	// OutageGateways means that the network gateways of a cluster are absent, or unfit for mutual TLS.
+	OutageGateways = "GatewaysFail"
 )
 
 // shownShards limits the ranges that Subject lists.

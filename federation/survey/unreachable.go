@@ -63,7 +63,7 @@ func unservedShards(service *catalog.Service) string {
 	if unserved == 0 {
 		return service.Units.Refused
 	}
-	return fmt.Sprintf("the calls of %d shards find no healthy endpoint in an active cell: see `pentad service %s`", unserved, service.Name)
+	return fmt.Sprintf("the calls of %d shards find no healthy endpoint in an active cell: see `pentad service show %s`", unserved, service.Name)
 }
 
 // Unserved says which callers of a service that is not bound to units find no healthy endpoint, and what to do. Empty: all find one.

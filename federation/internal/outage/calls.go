@@ -157,7 +157,7 @@ func Problems(declared v1alpha1.Lookup, found *answers.Outages) map[string][]ans
 			problem.Message = "unit " + o.Unit + ": " + o.Message
 		}
 		switch {
-		case o.Kind == answers.KindService && (o.Reason == answers.OutageCalls || o.Reason == reasonGateways):
+		case o.Kind == answers.KindService && (o.Reason == answers.OutageCalls || o.Reason == answers.OutageGateways):
 			all[o.Name] = append(all[o.Name], problem)
 		case o.Kind == v1alpha1.KindUnitization && !slices.Contains(shownAnyway, o.Reason):
 			for _, service := range bound[o.Name] {

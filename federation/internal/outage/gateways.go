@@ -9,9 +9,6 @@ import (
 	"pentad.dev/pentad/federation/tiers"
 )
 
-// reasonGateways means that the network gateways of a cluster are absent, or unfit for mutual TLS.
-const reasonGateways = "GatewaysFail"
-
 // ofGateways returns the services behind faulty network gateways. Load reports don't show these faults: gRPC counts no call that finds no
 // connection, and Envoy counts 403 as a success. The outages are Unknown, because a gateway works without a relay, and callers may fail over.
 func (f *finder) ofGateways() (all []answers.Outage) {
@@ -22,7 +19,7 @@ func (f *finder) ofGateways() (all []answers.Outage) {
 		for _, cluster := range f.Services[name].BehindGateways {
 			if fault := f.Gateways[cluster]; fault != "" {
 				all = append(all, answers.Outage{
-					Kind: answers.KindService, Name: name, Reason: reasonGateways, Unknown: true,
+					Kind: answers.KindService, Name: name, Reason: answers.OutageGateways, Unknown: true,
 					Message: "calls from other networks may fail in cluster " + cluster + ": " + fault,
 					Remedy:  "check the processes and certificates of the network gateways of cluster " + cluster,
 				})

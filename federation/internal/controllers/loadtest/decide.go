@@ -56,7 +56,7 @@ func (s seen) verdict() shift.Verdict {
 // waits returns why the test can't start, or an empty string.
 func (s seen) waits() string {
 	if !s.inForce {
-		return "not all relays have given the test to their data planes yet: see `pentad status`"
+		return "relays are giving the test to their data planes: if that takes over a minute, see `pentad status`"
 	}
 	return cmp.Or(s.unable, s.unserved, s.unrouted, s.unconfirmed, s.verdict().Why)
 }
