@@ -7,10 +7,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql"
@@ -66,8 +69,33 @@ func TestANewDriverTakesOverARunningServer(t *testing.T) {
 	g.AwaitCopies("a")
 	restore()
 	g.Must(errors.Join(g.Node("a").Restart(t.Context()), g.Node("a").Reload()))
-	g.Give(open("a", 0), "a")
+	g.reopenA()
 	g.expectAllWrites("a")
+}
+
+// reopenA opens member a, which lacks writes. Member b connects just before a fetches them, so MariaDB stops its replication with
+// error 1236. Then b repeats its step while its role is red, as it does under a keeper.
+func (g *group) reopenA() {
+	g.t.Helper()
+	ctx, cancel := context.WithTimeout(g.t.Context(), 2*time.Minute)
+	var keeper sync.WaitGroup
+	defer keeper.Wait()
+	defer cancel()
+	keeper.Go(func() {
+		astray := func(c fence.Check) bool { return c.Name == fence.CheckRole && c.Light == fence.Red }
+		for backoff.Sleep(ctx, time.Second) {
+			if slices.ContainsFunc(g.Node("b").Database.Inspect(ctx, g.Task("b", open("a", 0))).Checks, astray) {
+				g.t.Logf("b connects again: %v", g.Try(g.t.Context(), "b", open("a", 0), nil))
+			}
+		}
+	})
+	_ = g.Try(ctx, "a", open("a", 0), func(part string) { // Give repeats the step if it fails
+		if part == "fetch" {
+			g.sql("b", "STOP SLAVE; START SLAVE")
+			g.await("a", "SELECT COUNT(*) FROM information_schema.processlist WHERE command = 'Binlog Dump'", 1)
+		}
+	})
+	g.Give(open("a", 0), "a")
 }
 
 func TestMembersCopyOneAtATime(t *testing.T) {

@@ -133,7 +133,7 @@ func reopenWithLess(g *group) (missing int) {
 	g.write("a", 5)
 	g.AwaitCopies("a")
 	restore()
-	g.Give(open("a", 0), "a")
+	g.reopenA()
 	return g.missing("a")
 }
 
