@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # Installs database servers, and tests the drivers of stores with them. With the argument deps, it only installs them.
-#   ALL=1     also Patroni
-#   RUN=name  only the tests that match
+#   ALL=1         also Patroni
+#   RUN=name      only the tests that match
+#   PART=drivers  only the drivers by themselves
+#   PART=keepers  only the tests with keepers
 set -euo pipefail
 cd "$(dirname "$0")/.."
+[[ ${PART:-} =~ ^(drivers|keepers|)$ ]] || { echo "PART=$PART: must be drivers or keepers; leave it out for all" >&2; exit 2; }
 . tools/need.sh
 . tools/databases.sh
 
@@ -21,9 +24,12 @@ newer_databases
 
 flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 20m)")
 [ -z "${RUN:-}" ] || flags+=(-run "$RUN")
-# The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.
-go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
-[ -z "$PENTAD_POSTGRES_18_BIN" ] || PATH=$PENTAD_POSTGRES_18_BIN:$PATH go test -tags e2e,planted "${flags[@]}" ./unitization/fence/postgres
+if [ "${PART:-}" != keepers ]; then
+	# The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.
+	go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
+	[ -z "$PENTAD_POSTGRES_18_BIN" ] || PATH=$PENTAD_POSTGRES_18_BIN:$PATH go test -tags e2e,planted "${flags[@]}" ./unitization/fence/postgres
+fi
+[ "${PART:-}" != drivers ] || exit 0
 # The keeper's other tests need no servers, and are part of make test.
 go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitization/keeper
 # These stores run under real servers, agents and keepers.

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries entries console stores store-drills clusters members releases applications
+suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries entries console stores keepers store-drills clusters members releases applications
 	kind-clusters kind-applications kind-helm kind-guides benchmarks)
 
 static() {
@@ -56,7 +56,8 @@ entries() { step "real BIND, external-dns, and the death of a region" make e2e-e
 
 console() { step "the console in a real browser" make e2e-console; }
 
-stores() { step "real databases" make e2e-stores; }
+stores() { step "the drivers, with real databases" make e2e-stores PART=drivers; }
+keepers() { step "keepers and whole estates, with real databases" make e2e-stores PART=keepers; }
 
 store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1; }
 
