@@ -143,9 +143,8 @@ e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of re
 	@ALL="$(ALL)" tools/e2e-registries.sh deps
 	@ALL="$(ALL)" tools/e2e-stores.sh deps
 
-e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests; SKIP=name: not those; CHARTS=0: install no Helm charts
-	@[ "$(CHARTS)" = 0 ] || tools/e2e-charts.sh >/dev/null
-	@tools/released.sh binary >/dev/null || true # the tests have no route to fetch its modules, and report if it is missing
+e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and what clients see while parts fail; RUN=name: only those tests; SKIP=name: not those; CHARTS=0: install neither Helm charts nor the released build
+	@[ "$(CHARTS)" = 0 ] || { tools/e2e-charts.sh && tools/e2e-members.sh; } >/dev/null
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy PENTAD_BINARY=$(abspath $(PENTAD)) \
 		$(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,1h) -vet=off $(if $(RUN),-run '$(RUN)') $(if $(SKIP),-skip '$(SKIP)') \
 		./e2e-multicluster/kube/providers ./agents/kubernetes/apply ./e2e-multicluster/clusters

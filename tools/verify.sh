@@ -64,7 +64,10 @@ store-drills() { step "the drills with real databases, the short form" make dril
 releases='^Test(Releases|Moves)' applications='^Test(ApplicationsInACluster|Division|Workloads|TheLargestApplication)'
 members='^Test(MemberChart|MemberManifest|AnIdentity)'
 clusters() { step "real Kubernetes clusters" make e2e-clusters SKIP="$releases|$applications|$members"; }
-members() { step "installing, upgrading and adopting members with kubectl and Helm" make e2e-clusters CHARTS=0 RUN="$members"; }
+members() {
+	step "installing Helm and the released build" tools/e2e-members.sh
+	step "installing, upgrading and adopting members with kubectl and Helm" make e2e-clusters CHARTS=0 RUN="$members"
+}
 releases() { step "rollouts and switchovers in real clusters" make e2e-clusters RUN="$releases"; }
 applications() { step "applying, dividing and adopting in real clusters" make e2e-clusters RUN="$applications"; }
 
