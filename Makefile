@@ -77,7 +77,7 @@ else
 	@$(GO) test $(TESTFLAGS) $(or $(PACKAGES),./...)
 endif
 
-verify: check-go ## run the long checks, two to three hours (SUITES="stores clusters": only those; SUITES=list names them)
+verify: check-go ## run the long checks, about five hours on two cores (SUITES="stores clusters": only those; SUITES=list names them)
 	@tools/verify.sh $(SUITES)
 
 # Only builds with the tag planted can break rules on purpose (process/planted).

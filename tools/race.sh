@@ -10,15 +10,16 @@ cd "$(dirname "$0")/.."
 [[ ${PART:-} =~ ^(computing|waiting|detector|)$ ]] || { echo "PART=$PART: must be computing, waiting or detector; leave it out for all" >&2; exit 2; }
 
 # In a bubble of testing/synctest, two threads that use channels of timers at the same time share one context of the race detector,
-# and crash it (golang/go#78156). So packages with bubbles run on one thread. The race detector still checks the order of events.
+# and crash it (golang/go#78156). So packages with bubbles run on one thread, unless each file with bubbles sets that itself.
+# The race detector still checks the order of events.
 read -ra patterns <<<"${PACKAGES:-./...}"
-listed=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}} {{join .TestImports " "}} {{join .XTestImports " "}}{{end}}' "${patterns[@]}")
+listed=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' "${patterns[@]}")
 [ -n "$listed" ] || { echo "PACKAGES=${patterns[*]}: these packages have no tests" >&2; exit 2; }
 concurrent=() bubbles=() single=()
-while read -r folder imports; do
+while read -r folder; do
 	if grep -qsw suite.SingleThreadedPackage "$folder/main_test.go"; then
 		single+=("$folder")
-	elif [[ " $imports " == *' testing/synctest '* ]]; then
+	elif [ -n "$(git grep --untracked -l '"testing/synctest"' -- ":(glob)$folder/*_test.go" | xargs -r grep -LF 'runtime.GOMAXPROCS(1)')" ]; then
 		bubbles+=("$folder")
 	else
 		concurrent+=("$folder")

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suites=(static race-servers race-units race-agents models fuzz processes upgrades drills dataplanes registries entries console stores keepers store-drills clusters members releases applications
+suites=(static race-servers race-estates race-units race-agents models fuzz processes upgrades drills dataplanes registries entries console stores keepers store-drills clusters members releases applications
 	kind-clusters kind-applications kind-helm kind-guides benchmarks)
 
 static() {
@@ -16,11 +16,12 @@ static() {
 # race NAME GREP-ARGUMENTS... runs the concurrent tests of the packages that grep selects.
 race() {
 	local packages
-	packages=$(go list -f '{{.Dir}}/' ./... | sed "s|^$PWD|.|" | grep -E "${@:2}" | paste -sd ' ')
+	packages=$(go list -f '{{.Dir}}/' ./... | sed "s|^$PWD|.|" | grep -vxF "$estates" | grep -E "${@:2}" | paste -sd ' ')
 	step "race detector: $1" make test RACE=1 PART=waiting PACKAGES="$packages"
 }
-servers='^\./(federation|client|crds)/' units='^\./(unitization|sidecar|dev|cmd)/'
+estates=./federation/server/ servers='^\./(federation|client|crds)/' units='^\./(unitization|sidecar|dev|cmd)/'
 race-servers() { race "servers and their API" "$servers"; }
+race-estates() { step "race detector: whole servers" make test RACE=1 PART=waiting PACKAGES="$estates"; }
 race-units() { race "units, stores and the command line" "$units"; }
 race-agents() { race "agents, relays and all other packages" -v "$servers|$units"; }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 )
 
 func TestASlowSurveyDoesNotHoldUpTheStatus(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // otherwise tools/race.sh would give the whole package one thread
 	synctest.Test(t, func(t *testing.T) {
 		const takes = 3 * time.Second
 		var s surveys
