@@ -108,7 +108,7 @@ func TestARestartedServerSaysHowLongToWaitForACenterThatIsBack(t *testing.T) {
 	u.isolate("sh-a", false)
 	comes(t, "the pause", func() error {
 		e, err := u.operator(0).ExplainSwitchover(t.Context(), "back")
-		if err == nil && (len(e.Targets) != 1 || e.Targets[0].Reconnect == 0 || !strings.Contains(e.Targets[0].Problems[0], "until they reconnect: wait")) {
+		if err == nil && (len(e.Targets) != 1 || e.Targets[0].Reconnect == 0 || !strings.Contains(fmt.Sprint(e.Targets[0].Problems), "until they reconnect: wait")) {
 			err = fmt.Errorf("got %+v", e.Targets)
 		}
 		return err
