@@ -195,7 +195,11 @@ func (s *Server) receive(st *stream, client loadStream) error {
 	if err := client.Send(response(every)); err != nil {
 		return err
 	}
-	pace := rate.NewLimiter(rate.Every(min(s.cfg.Interval, urgentInterval)/2), earlyReports)
+	shortest := s.cfg.Interval
+	if from.envoy {
+		shortest = min(shortest, urgentInterval)
+	}
+	pace := rate.NewLimiter(rate.Every(shortest/2), earlyReports)
 	for {
 		if err := st.next(client, &r); err != nil {
 			return err

@@ -115,6 +115,22 @@ func TestOnlyEnvoysReportEachSecondWhileReportsAreUrgent(t *testing.T) {
 	})
 }
 
+func TestAGRPCLibraryThatReportsEachSecondIsEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.cfg.Interval = DefaultInterval
+		stream, _ := r.open("go", "gRPC Go")
+		for range 5 * earlyReports {
+			_ = stream.Send(report(calls("orders:grpc", "sh-a")))
+			time.Sleep(urgentInterval)
+		}
+		_ = stream.CloseSend()
+		if _, err := stream.Recv(); status.Code(err) != codes.ResourceExhausted {
+			t.Errorf("got %v, want RESOURCE_EXHAUSTED", err)
+		}
+	})
+}
+
 func TestAStreamThatReportsWithoutPauseIsEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
