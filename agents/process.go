@@ -84,12 +84,12 @@ func New(config Config, log *slog.Logger) (*Process, error) {
 	if config.Kubernetes != nil {
 		return nil, process.Usagef("kubernetes: the agent of a Kubernetes cluster runs as a Replica")
 	}
-	return newProcess(config, log, nil)
+	return newProcess(config, log.With("center", config.Center, "cluster", config.Cluster), nil)
 }
 
 // newProcess does the work of New. For the active replica of an agent, replica is not nil.
 func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, err error) {
-	p := &Process{config: config, log: log.With("center", config.Center, "cluster", config.Cluster), replica: replica}
+	p := &Process{config: config, log: log, replica: replica}
 	defer func() {
 		if err != nil {
 			p.listeners.Close()

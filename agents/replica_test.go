@@ -3,9 +3,11 @@ package agents
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +37,9 @@ func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 		page, dir string
 		stop      func()
 	}
+	log, err := os.Create(s.path("log"))
+	check(t, err)
+	t.Cleanup(func() { check(t, log.Close()) })
 	start := func(name string) replica {
 		config := s.config([]Server{{Name: "hz-a", Place: process.Place{Region: "hangzhou", Center: "hz-a"}, GRPC: address}})
 		config.Kubernetes = &kubernetes.Config{}
@@ -42,7 +47,7 @@ func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 		config.Sources = []Source{{Name: "kubernetes", Settings: &kubernetes.Settings{}}}
 		// No server of this test sends an intent: the agent goes on with what the cluster exported before.
 		check(t, os.MkdirAll(config.DataDir, 0o700), os.WriteFile(filepath.Join(config.DataDir, "exports-kubernetes.json"), []byte("null"), 0o600))
-		r, err := newReplica(config, connect(core, exports), quiet)
+		r, err := newReplica(config, connect(core, exports), slog.New(slog.NewTextHandler(log, nil)))
 		check(t, err)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
@@ -89,6 +94,11 @@ func TestTheReplicaThatStandsByTakesOverWithTheSameInstallation(t *testing.T) {
 	again, err := os.ReadFile(filepath.Join(second.dir, "installation"))
 	if check(t, err); string(again) != string(installation) {
 		t.Errorf("the second replica is installation %s, want %s", again, installation)
+	}
+	lines, err := os.ReadFile(log.Name())
+	check(t, err)
+	if line := string(regexp.MustCompile(`the agent is running.*`).Find(lines)); strings.Count(line, " cluster=") != 1 {
+		t.Errorf("got the line %q, want the cluster once", line)
 	}
 }
 
