@@ -222,7 +222,7 @@ func TestALoadTestRunsOnlyWhileAllGuardsCheckMarks(t *testing.T) {
 	}}})
 	check(t, err)
 	stopGuard := p.start("guard", g.Run)
-	p.stops(`Unsafe: guard "old" in cell rz01.s1 doesn't check marks`, func() func() {
+	p.stops(`Unsafe: real stores may have test data, so look for reserved keys there: guard "old" in cell rz01.s1 doesn't check marks`, func() func() {
 		ctx, cancel := context.WithCancel(t.Context())
 		old, err := permitpb.NewPermitsClient(p.dialRelay(workload)).Hold(ctx)
 		check(t, err)

@@ -135,7 +135,7 @@ func (d *decider) stopRunning(o *v1alpha1.LoadTest, s seen, now time.Time) *v1al
 	case verdict.Is == shift.Bad:
 		return stopping(v1alpha1.StopCheckBad, verdict.Why)
 	case s.unable != "", now.Sub(d.confirmed) >= unconfirmedFor:
-		return stopping(v1alpha1.StopUnsafe, cmp.Or(s.unable, s.unconfirmed))
+		return stopping(v1alpha1.StopUnsafe, "real stores may have test data, so look for reserved keys there: "+cmp.Or(s.unable, s.unconfirmed))
 	case s.unrouted != "":
 		return stopping(v1alpha1.StopUnsafe, s.unrouted)
 	case now.Sub(d.good) >= unknownFor:
