@@ -191,7 +191,7 @@ func (k *Keys) use(data []byte) error {
 	keys := map[string]*key{}
 	for _, raw := range set.Keys {
 		one := &key{}
-		if one.UnmarshalJSON(raw) != nil || !one.IsPublic() || one.Use == "enc" {
+		if one.UnmarshalJSON(raw) != nil || !one.Valid() || !one.IsPublic() || one.Use == "enc" { // Thumbprint panics at an invalid key
 			continue
 		}
 		if _, unsupported := one.Key.(ed25519.PublicKey); unsupported {

@@ -179,8 +179,17 @@ func TestClaimsSurviveEncoding(t *testing.T) {
 	}
 }
 
+func TestAKeyWithTheExponentZeroIsSkipped(t *testing.T) {
+	var keys Keys
+	err := keys.use([]byte(`{"keys": [{"kty": "RSA", "n": "AQAB", "e": "AA"}, {"kty": "RSA", "n": "AQAB", "e": "AQAB"}]}`))
+	if err != nil || keys.Len() != 1 {
+		t.Errorf("got %d keys (%v), want the second one", keys.Len(), err)
+	}
+}
+
 func FuzzTokensAndKeySets(f *testing.F) {
 	f.Add("e30.e30.", []byte(`{"keys": [{"kty": "RSA", "n": "AQAB", "e": "AQAB"}, null]}`))
+	f.Add("", []byte(`{"keys": [{"kty": "RSA", "n": "AA", "e": "AQAB"}, {"kty": "EC", "crv": "P-256", "x": "", "y": "AA"}]}`))
 	f.Fuzz(func(t *testing.T, token string, set []byte) {
 		if claims, err := UnverifiedClaims(token); err != nil && claims != (Claims{}) {
 			t.Errorf("a refused token has the claims %v", claims)
