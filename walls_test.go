@@ -30,29 +30,29 @@ type wall struct {
 var walls = []wall{
 	{"process", nil},
 	{"crds", nil},
-	{"internal/kind", nil},
-	{"internal/image", nil},
-	{"internal/stall", nil},
-	{"internal/yamlfile", nil},
-	{"internal/recoveryexplain", []string{"client", "crds", "process/backoff", "unitization/recovery"}},
-	{"internal/interpret", []string{"crds", "unitization/route"}},
-	{"internal/changecontrol", []string{"crds", "federation/application/rollout"}},
-	{"internal/storestate", []string{"crds"}},
-	{"internal/console", []string{"client", "federation/application", "unitization/shift", "crds", "internal", "process", "federation/stores", "unitization/recovery", "unitization/route"}},
+	{"internal/tooling/kind", nil},
+	{"internal/tooling/image", nil},
+	{"internal/foundation/stall", nil},
+	{"internal/foundation/yamlfile", nil},
+	{"internal/presentation/recoveryexplain", []string{"client", "crds", "process/backoff", "unitization/recovery"}},
+	{"internal/presentation/interpret", []string{"crds", "unitization/route"}},
+	{"internal/control/changecontrol", []string{"crds", "federation/application/rollout"}},
+	{"internal/presentation/storestate", []string{"crds"}},
+	{"internal/presentation/console", []string{"client", "federation/application", "unitization/shift", "crds", "internal", "process", "federation/stores", "unitization/recovery", "unitization/route"}},
 	{"federation/feed", []string{"process/backoff", "process/beat", "process/peering"}},
 	{"federation/level", nil},
 	{"federation/load", []string{"federation/feed", "process/beat"}},
 	{"federation/model", []string{"federation/feed"}},
-	{"federation/consensus", []string{"internal/stall", "process/backoff"}},
-	{"federation/internal", []string{"internal/mark", "internal/checkup", "internal/changecontrol", "federation/hook", "federation/entry", "federation/application", "federation/intent", "federation/feed", "federation/load", "federation/model", "federation/catalog", "federation/survey", "federation/tiers", "federation/registries", "federation/stores", "crds", "unitization"}},
-	{"federation/intent", []string{"internal/audit", "internal/changecontrol", "federation/internal/adoption", "federation/internal/contract", "federation/internal/controllers", "federation/feed", "federation/level", "federation/model", "crds", "unitization/route", "unitization/permit", "unitization/shift", "unitization/switchover"}},
+	{"federation/consensus", []string{"internal/foundation/stall", "process/backoff"}},
+	{"federation/internal", []string{"internal/foundation/mark", "internal/control/checkup", "internal/control/changecontrol", "federation/hook", "federation/entry", "federation/application", "federation/intent", "federation/feed", "federation/load", "federation/model", "federation/catalog", "federation/survey", "federation/tiers", "federation/registries", "federation/stores", "crds", "unitization"}},
+	{"federation/intent", []string{"internal/foundation/audit", "internal/control/changecontrol", "federation/internal/adoption", "federation/internal/contract", "federation/internal/controllers", "federation/feed", "federation/level", "federation/model", "crds", "unitization/route", "unitization/permit", "unitization/shift", "unitization/switchover"}},
 	{"federation/application", []string{"federation/feed", "federation/model", "crds", "unitization/switchover"}},
 	{"federation/application/link", []string{"federation/feed", "federation/identity", "process/backoff", "process/peering"}},
 	{"federation/events", []string{"crds"}},
 	{"federation/hook", nil},
-	{"federation/reports", []string{"internal/storehook", "federation/application", "federation/entry", "federation/hook", "federation/feed", "federation/model"}},
+	{"federation/reports", []string{"internal/foundation/storehook", "federation/application", "federation/entry", "federation/hook", "federation/feed", "federation/model"}},
 	{"federation/entry", []string{"crds"}},
-	{"federation/apiserver", []string{"internal/printable", "internal/changecontrol", "internal/audit", "federation/identity", "internal/signon", "federation/application", "federation/internal/schedule", "federation/events", "federation/intent", "federation/feed", "federation/model", "crds", "process/beat"}},
+	{"federation/apiserver", []string{"internal/foundation/printable", "internal/control/changecontrol", "internal/foundation/audit", "federation/identity", "internal/foundation/signon", "federation/application", "federation/internal/schedule", "federation/events", "federation/intent", "federation/feed", "federation/model", "crds", "process/beat"}},
 	{"federation/tiers", []string{"federation/catalog", "federation/model", "crds", "process/planted"}},
 	{"federation/internal/targets", []string{"federation/application", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/load", "federation/model", "crds", "process/beat"}},
 	{"federation/survey", []string{"federation/application", "federation/load", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
@@ -67,48 +67,48 @@ var walls = []wall{
 	{"federation/stores", []string{"federation/feed", "federation/model", "crds", "unitization/fence", "unitization/recovery", "unitization/switchover"}},
 	{"federation/controller", []string{"federation/survey", "federation/internal/conditions", "federation/internal/outage", "federation/registries", "federation/stores", "federation/intent", "federation/feed", "federation/model", "crds", "unitization"}},
 	{"federation/shifts", []string{"federation/internal", "federation/intent", "federation/feed", "federation/load", "crds"}},
-	{"internal/checkup", []string{"internal/storehook", "federation/identity", "process"}},
-	{"internal/audit", nil},
-	{"internal/audit/remote", []string{"internal/audit", "client", "crds", "process/backoff"}},
-	{"internal/logring", nil},
-	{"internal/printable", nil},
-	{"internal/storehook", nil},
-	{"internal/loadtest", []string{"client", "crds", "internal/interpret", "internal/mark", "process", "unitization/route"}},
-	{"internal/loadtest/report", []string{"crds"}},
-	{"internal/signon", []string{"process"}},
-	{"internal/timeline", nil},
-	{"internal/recoveryreport", []string{"internal/timeline", "crds", "unitization/recovery", "unitization/switchover"}},
-	{"internal/overview", []string{"internal/changecontrol", "federation/catalog", "federation/consensus", "federation/feed", "federation/stores", "federation/survey", "crds", "process"}},
-	{"federation/server", []string{"internal/printable", "internal/storehook", "internal/stall", "internal/mark", "internal/audit", "internal/changecontrol", "federation", "internal/overview", "internal/checkup", "internal/logring", "internal/signon", "crds", "process", "unitization"}},
+	{"internal/control/checkup", []string{"internal/foundation/storehook", "federation/identity", "process"}},
+	{"internal/foundation/audit", nil},
+	{"internal/presentation/audit/remote", []string{"internal/foundation/audit", "client", "crds", "process/backoff"}},
+	{"internal/foundation/logring", nil},
+	{"internal/foundation/printable", nil},
+	{"internal/foundation/storehook", nil},
+	{"internal/tooling/loadtest", []string{"client", "crds", "internal/presentation/interpret", "internal/foundation/mark", "process", "unitization/route"}},
+	{"internal/tooling/loadtest/report", []string{"crds"}},
+	{"internal/foundation/signon", []string{"process"}},
+	{"internal/presentation/timeline", nil},
+	{"internal/presentation/recoveryreport", []string{"internal/presentation/timeline", "crds", "unitization/recovery", "unitization/switchover"}},
+	{"internal/control/overview", []string{"internal/control/changecontrol", "federation/catalog", "federation/consensus", "federation/feed", "federation/stores", "federation/survey", "crds", "process"}},
+	{"federation/server", []string{"internal/foundation/printable", "internal/foundation/storehook", "internal/foundation/stall", "internal/foundation/mark", "internal/foundation/audit", "internal/control/changecontrol", "federation", "internal/control/overview", "internal/control/checkup", "internal/foundation/logring", "internal/foundation/signon", "crds", "process", "unitization"}},
 	{"unitization", []string{"unitization", "process/backoff", "process/peering"}},
-	{"unitization/guard", []string{"unitization", "process/backoff", "internal/mark"}},
-	{"unitization/loadtest", []string{"internal/mark"}},
+	{"unitization/guard", []string{"unitization", "process/backoff", "internal/foundation/mark"}},
+	{"unitization/loadtest", []string{"internal/foundation/mark"}},
 	{"unitization/keeper", []string{"unitization", "federation/identity", "process"}},
 	{"unitization/keeper/fuse", []string{"process"}},
 	{"unitization/keeper/tokenfile", []string{"unitization/fence", "process"}},
 	{"unitization/keeper/link", []string{"unitization/fence", "unitization/keeper/keeperpb", "federation/identity", "process/outbound", "process/peering"}},
-	{"unitization/fence/postgres", []string{"internal/deadpeer", "unitization/fence", "process"}},
+	{"unitization/fence/postgres", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
 	{"unitization/shift", []string{"unitization/switchover", "crds"}},
 	{"unitization/recovery", []string{"unitization/switchover", "unitization/shift", "crds"}},
-	{"internal/deadpeer", []string{"process"}},
+	{"internal/foundation/deadpeer", []string{"process"}},
 	{"unitization/fence/internal", []string{"unitization/fence", "process"}},
 	{"unitization/fence/access", []string{"process"}},
 	{"unitization/fence/quorum", []string{"unitization/fence", "process"}},
-	{"unitization/fence/patroni", []string{"internal/deadpeer", "unitization/fence", "process"}},
-	{"unitization/fence/mysql", []string{"internal/deadpeer", "unitization/fence", "process"}},
+	{"unitization/fence/patroni", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
+	{"unitization/fence/mysql", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
 	{"xds-relay", []string{"federation/application", "federation/feed", "federation/level", "federation/load", "federation/model", "federation/catalog", "federation/discovery", "federation/identity", "unitization", "crds", "process"}},
-	{"xds-relay/render", []string{"internal/mark", "federation/application", "federation/feed", "federation/model", "federation/catalog", "federation/tiers", "unitization/route", "crds", "xds-relay/internal/headers", "xds-relay/internal/sample", "xds-relay/telemetry"}},
+	{"xds-relay/render", []string{"internal/foundation/mark", "federation/application", "federation/feed", "federation/model", "federation/catalog", "federation/tiers", "unitization/route", "crds", "xds-relay/internal/headers", "xds-relay/internal/sample", "xds-relay/telemetry"}},
 	{"xds-relay/lrs", []string{"federation/load"}},
 	{"xds-relay/serve", []string{"federation/feed", "xds-relay/internal/sample"}},
-	{"xds-relay/bootstrap", []string{"internal/mark", "xds-relay/internal/headers", "xds-relay/telemetry"}},
+	{"xds-relay/bootstrap", []string{"internal/foundation/mark", "xds-relay/internal/headers", "xds-relay/telemetry"}},
 	{"xds-relay/internal/headers", []string{"unitization/route"}},
 	{"xds-relay/internal/sample", nil},
 	{"xds-relay/telemetry", nil},
 	{"xds-relay/upstreams", []string{"federation/feed", "federation/identity", "process", "xds-relay/serve"}},
-	{"agents", []string{"internal/storehook", "federation/hook", "federation/reports", "federation/entry", "federation/application", "federation/feed", "federation/level", "federation/model", "federation/catalog", "federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process"}},
+	{"agents", []string{"internal/foundation/storehook", "federation/hook", "federation/reports", "federation/entry", "federation/application", "federation/feed", "federation/level", "federation/model", "federation/catalog", "federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process"}},
 	{"agents/gatewayapi", []string{"agents/kubernetes", "agents/source", "federation/feed", "federation/model", "federation/catalog", "crds", "xds-relay/render"}},
-	{"sidecar", []string{"internal/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization", "xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve"}},
-	{"client", []string{"crds", "process/backoff", "internal/mark"}},
+	{"sidecar", []string{"internal/foundation/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization", "xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve"}},
+	{"client", []string{"crds", "process/backoff", "internal/foundation/mark"}},
 	{"dev", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
 	{"e2e-multicluster", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
 	{"ops", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
@@ -124,33 +124,33 @@ var never = map[string][]string{
 
 // heavy lists the folders that may import a heavy dependency.
 var heavy = map[string][]string{
-	"github.com/hashicorp/raft":               {"federation/consensus"},
-	"github.com/hashicorp/raft-wal":           {"federation/consensus"},
-	"k8s.io/apiserver":                        {"federation/apiserver"},
-	"k8s.io/client-go":                        {"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
-	"sigs.k8s.io/kubefed/pkg/controller":      {"federation/application/placement"},
-	"sigs.k8s.io/mcs-api":                     {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
-	"github.com/envoyproxy/go-control-plane":  {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill", "ops/bench/estate"},
-	"github.com/miekg/dns":                    {"agents/dns", "agents/internal/entries", "e2e-multicluster/bind"},
-	"github.com/spiffe/go-spiffe":             {"federation/identity"},
-	"github.com/prometheus/client_golang":     nil, // every package may have metrics
-	"google.golang.org/grpc/xds":              {"dev"},
-	"go.etcd.io/etcd":                         {"agents/etcd", "ops/bench", "unitization/fence/quorum", "e2e-multicluster/stores"},
-	"github.com/redis/go-redis":               {"agents/redis"},
-	"github.com/go-zookeeper/zk":              {"agents/zookeeper"},
-	"github.com/go-sql-driver/mysql":          {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
-	"github.com/jackc/pgx":                    {"unitization/fence/postgres", "unitization/fence/patroni", "unitization/fence/internal/hba", "e2e-multicluster/stores", "dev"},
-	"github.com/tsenart/vegeta":               {"internal/loadtest/send"},
-	"github.com/valyala/fasthttp":             {"internal/loadtest/send"},
-	"github.com/chromedp":                     {"e2e-multicluster/browser"},
-	"github.com/zitadel/oidc":                 {"internal/signon/signontest"},
-	module + "internal/signon/signontest":     {}, // only for tests
-	"github.com/spf13/cobra":                  {"cmd"},
-	"github.com/google/go-containerregistry":  {"cmd/pentad/internal/pack", "internal/image"},
-	"github.com/fsnotify/fsnotify":            {"agents/vm", "process/cut"},
-	"github.com/hashicorp/go-immutable-radix": {"federation/intent"},
-	module + "process/loopback":               {"process/loopback", "e2e-multicluster/bind"}, // only for tests
-	module + "process/suite":                  {"process/suite", "e2e-multicluster", "agents/registry/conformance"},
+	"github.com/hashicorp/raft":                      {"federation/consensus"},
+	"github.com/hashicorp/raft-wal":                  {"federation/consensus"},
+	"k8s.io/apiserver":                               {"federation/apiserver"},
+	"k8s.io/client-go":                               {"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
+	"sigs.k8s.io/kubefed/pkg/controller":             {"federation/application/placement"},
+	"sigs.k8s.io/mcs-api":                            {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
+	"github.com/envoyproxy/go-control-plane":         {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill", "ops/bench/estate"},
+	"github.com/miekg/dns":                           {"agents/dns", "agents/internal/entries", "e2e-multicluster/bind"},
+	"github.com/spiffe/go-spiffe":                    {"federation/identity"},
+	"github.com/prometheus/client_golang":            nil, // every package may have metrics
+	"google.golang.org/grpc/xds":                     {"dev"},
+	"go.etcd.io/etcd":                                {"agents/etcd", "ops/bench", "unitization/fence/quorum", "e2e-multicluster/stores"},
+	"github.com/redis/go-redis":                      {"agents/redis"},
+	"github.com/go-zookeeper/zk":                     {"agents/zookeeper"},
+	"github.com/go-sql-driver/mysql":                 {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
+	"github.com/jackc/pgx":                           {"unitization/fence/postgres", "unitization/fence/patroni", "unitization/fence/internal/hba", "e2e-multicluster/stores", "dev"},
+	"github.com/tsenart/vegeta":                      {"internal/tooling/loadtest/send"},
+	"github.com/valyala/fasthttp":                    {"internal/tooling/loadtest/send"},
+	"github.com/chromedp":                            {"e2e-multicluster/browser"},
+	"github.com/zitadel/oidc":                        {"internal/foundation/signon/signontest"},
+	module + "internal/foundation/signon/signontest": {}, // only for tests
+	"github.com/spf13/cobra":                         {"cmd"},
+	"github.com/google/go-containerregistry":         {"cmd/pentad/internal/pack", "internal/tooling/image"},
+	"github.com/fsnotify/fsnotify":                   {"agents/vm", "process/cut"},
+	"github.com/hashicorp/go-immutable-radix":        {"federation/intent"},
+	module + "process/loopback":                      {"process/loopback", "e2e-multicluster/bind"}, // only for tests
+	module + "process/suite":                         {"process/suite", "e2e-multicluster", "agents/registry/conformance"},
 }
 
 // pure lists the folders whose packages do no I/O, with the imports that are forbidden there.
@@ -167,7 +167,7 @@ var pure = map[string][]string{
 	"unitization/switchover": {
 		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
 	},
-	"internal/loadtest/report": {
+	"internal/tooling/loadtest/report": {
 		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
 	},
 	"federation/application": {
@@ -183,6 +183,48 @@ var shells = []string{"unitization/permit/stream", "unitization/permit/permitpb"
 
 func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
 
+// layers lists directories from the bottom up. No package imports one of a higher layer, whatever its wall allows.
+var layers = []struct {
+	name        string
+	directories []string
+}{
+	{"foundation", []string{"internal/foundation", "process", "crds"}},
+	{"service", []string{"internal/control", "federation", "unitization", "xds-relay", "agents", "sidecar", "client"}},
+	{"presentation", []string{"internal/presentation"}},
+	{"tooling", []string{"internal/tooling", "federation/sim", "cmd", "dev", "ops", "e2e-multicluster", "tools"}},
+}
+
+// layerOf returns the index of the layer with the deepest directory that contains a package, or -1.
+func layerOf(pkg string) int {
+	found, deepest := -1, ""
+	for i, layer := range layers {
+		for _, directory := range layer.directories {
+			if within(pkg, directory) && len(directory) > len(deepest) {
+				found, deepest = i, directory
+			}
+		}
+	}
+	return found
+}
+
+// upward returns the reason why an import goes against the order of the layers, or an empty string.
+func upward(pkg, target string) string {
+	from, to := layerOf(pkg), layerOf(target)
+	switch {
+	case from < 0 || to < 0:
+		return fmt.Sprintf("%s or %s is in no layer: move it into a directory of one", pkg, target)
+	case to > from:
+		return fmt.Sprintf("%s (%s) imports %s, which is in the higher layer %s", pkg, layers[from].name, target, layers[to].name)
+	}
+	return ""
+}
+
+// shared lists the packages that any package may import.
+var shared = []string{
+	"internal/foundation/yamlfile",
+	"process/planted",
+}
+
 // breach returns the reason why the package in folder pkg must not import imported, or an empty string.
 func breach(pkg, imported string) string {
 	for folder, forbidden := range pure {
@@ -196,8 +238,11 @@ func breach(pkg, imported string) string {
 		}
 	}
 	target, ours := strings.CutPrefix(imported, module)
-	if !ours || target == "process/planted" || target == "internal/yamlfile" { // any package may import these
+	if !ours || slices.Contains(shared, target) {
 		return ""
+	}
+	if why := upward(pkg, target); why != "" {
+		return why
 	}
 	best := wall{}
 	for _, w := range walls {
@@ -229,7 +274,7 @@ var (
 // unboundedYAML returns a name with which a file decodes YAML itself, or an empty string. A function may let client-go read
 // a kubeconfig if it calls yamlfile.CheckFiles. The test clusters are exempt, because they only read what tests have written.
 func unboundedYAML(name string, file *ast.File) string {
-	if within(name, "internal/yamlfile") || within(name, "e2e-multicluster/kube") {
+	if within(name, "internal/foundation/yamlfile") || within(name, "e2e-multicluster/kube") {
 		return ""
 	}
 
@@ -307,7 +352,7 @@ func TestImportWallsHold(t *testing.T) {
 			return err
 		}
 		if use := unboundedYAML(filepath.ToSlash(name), file); use != "" {
-			t.Errorf("%s: %s decodes YAML without limits: use internal/yamlfile", name, use)
+			t.Errorf("%s: %s decodes YAML without limits: use internal/foundation/yamlfile", name, use)
 		}
 		for _, spec := range file.Imports {
 			imported, err := strconv.Unquote(spec.Path.Value)
@@ -332,7 +377,10 @@ func TestImportWallsHold(t *testing.T) {
 
 // A name that matches no directory would allow or forbid nothing, and nobody would notice.
 func TestWallsNameDirectoriesThatExist(t *testing.T) {
-	names := slices.AppendSeq(slices.Clone(shells), maps.Keys(pure))
+	names := slices.AppendSeq(slices.Concat(shells, shared), maps.Keys(pure))
+	for _, layer := range layers {
+		names = append(names, layer.directories...)
+	}
 	for _, w := range walls {
 		names = append(append(names, w.folder), w.may...)
 	}
@@ -436,6 +484,10 @@ func TestABreachIsFound(t *testing.T) {
 		{"unitization/permit/stream", "crypto/tls", false},
 		{"unitization/permit", "crypto/tls", true},
 		{"federation/controller", module + "federation/consensus", true},
+		{"internal/presentation/console", module + "internal/control/overview", false},
+		{"internal/presentation/console", module + "internal/tooling/kind", true},
+		{"federation/server", module + "federation/sim", true},
+		{"cmd/pentad", module + "internal/ungrouped", true},
 		{"newpackage", module + "crds/v1alpha1", true},
 	} {
 		if why := breach(planted.pkg, planted.imported); (why != "") != planted.found {

@@ -29,7 +29,7 @@ import (
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/permit/stream"

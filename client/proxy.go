@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // clustersPath, a cluster's name and "/proxy" lead to that cluster's API server.

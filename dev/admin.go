@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
 

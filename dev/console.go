@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"pentad.dev/pentad/internal/console"
+	"pentad.dev/pentad/internal/presentation/console"
 )
 
 // ServeConsole serves the console with the operator's identity until stop is called. The link works once.

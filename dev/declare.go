@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev/sample"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // fieldManager identifies this package in server-side apply.

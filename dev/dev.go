@@ -9,8 +9,8 @@ import (
 	"os/exec"
 	"time"
 
-	"pentad.dev/pentad/internal/image"
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/image"
+	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
 )
 

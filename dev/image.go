@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/process"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
 )
 

@@ -12,7 +12,7 @@ import (
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
 )
 

@@ -18,7 +18,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev/sample"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 )

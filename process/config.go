@@ -10,7 +10,7 @@ import (
 
 	"sigs.k8s.io/json"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // UsageError is a mistake of the user, such as a wrong flag, file or folder. Nothing was started or changed, and the command exits

@@ -30,7 +30,7 @@ if [ "${PART:-}" != keepers ]; then
 	[ -z "$PENTAD_POSTGRES_18_BIN" ] || PATH=$PENTAD_POSTGRES_18_BIN:$PATH go test -tags e2e,planted "${flags[@]}" ./unitization/fence/postgres
 	need nftables nft
 	need_program ip iproute2
-	PENTAD_JDBC=$(tools/jdbc.sh) go test -tags e2e "${flags[@]}" ./internal/deadpeer
+	PENTAD_JDBC=$(tools/jdbc.sh) go test -tags e2e "${flags[@]}" ./internal/foundation/deadpeer
 fi
 [ "${PART:-}" != drivers ] || exit 0
 # The keeper's other tests need no servers, and are part of make test.

@@ -7,7 +7,7 @@ mapfile -t protos < <(git ls-files --cached --others --exclude-standard '*.proto
 # go tool would ignore the build flags in GOFLAGS, and compile everything again.
 (cd tools && go build -o ../.bin/ ./protogen ./metricsgen tool)
 PATH=$PWD/.bin:$PATH protogen "${protos[@]}"
-.bin/templ generate -path internal/console -include-version=false -log-level warn
+.bin/templ generate -path internal/presentation/console -include-version=false -log-level warn
 
 apimachinery=k8s.io/apimachinery/pkg
 .bin/deepcopy-gen --output-file zz_generated.deepcopy.go --go-header-file /dev/null ./crds/v1alpha1

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 need default-jdk-headless javac
 need maven mvn
 
-sources=internal/deadpeer/testdata
+sources=internal/foundation/deadpeer/testdata
 dir=$deps/jdbc-$(cat "$sources"/*.{xml,java} | cksum | cut -d ' ' -f 1)
 if [ ! -e "$dir" ]; then
 	mvn --batch-mode --quiet --file "$sources/pom.xml" dependency:copy-dependencies -DoutputDirectory="$dir.new"

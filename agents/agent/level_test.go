@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 // tells makes the intent of a server contain a level of the estate. 0: no level, as in an estate of earlier builds.

@@ -15,7 +15,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/hook"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 const (

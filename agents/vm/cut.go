@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // cutList is a text that is cut at the items of one list. The cuts are only a guess: see DESIGN.md for how they are confirmed.

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
 

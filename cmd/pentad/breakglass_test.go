@@ -8,7 +8,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 )
 
 func TestStatusNamesFreezesBrokenGlassAndWaitingApprovals(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/console"
+	"pentad.dev/pentad/internal/presentation/console"
 	"pentad.dev/pentad/process"
 )
 

@@ -15,8 +15,8 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/object"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/loadtest"
-	"pentad.dev/pentad/internal/loadtest/report"
+	"pentad.dev/pentad/internal/tooling/loadtest"
+	"pentad.dev/pentad/internal/tooling/loadtest/report"
 	"pentad.dev/pentad/process"
 )
 

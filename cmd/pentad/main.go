@@ -26,7 +26,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
 	"pentad.dev/pentad/cmd/pentad/internal/token"
 	"pentad.dev/pentad/cmd/pentad/internal/trail"
-	"pentad.dev/pentad/internal/printable"
+	"pentad.dev/pentad/internal/foundation/printable"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )

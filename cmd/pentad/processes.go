@@ -17,7 +17,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/console"
+	"pentad.dev/pentad/internal/presentation/console"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
 	"pentad.dev/pentad/xds-relay/lrs"

@@ -12,8 +12,8 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/internal/audit/remote"
-	"pentad.dev/pentad/internal/recoveryreport"
+	"pentad.dev/pentad/internal/presentation/audit/remote"
+	"pentad.dev/pentad/internal/presentation/recoveryreport"
 	"pentad.dev/pentad/process"
 )
 

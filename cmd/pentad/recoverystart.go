@@ -18,7 +18,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/recoveryexplain"
+	"pentad.dev/pentad/internal/presentation/recoveryexplain"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/recovery"
 )

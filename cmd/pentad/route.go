@@ -9,7 +9,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/interpret"
+	"pentad.dev/pentad/internal/presentation/interpret"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/route"
 )

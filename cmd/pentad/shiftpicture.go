@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/interpret"
+	"pentad.dev/pentad/internal/presentation/interpret"
 )
 
 // barWidth is the length of a bar at the safe load.

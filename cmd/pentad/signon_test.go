@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"pentad.dev/pentad/internal/signon"
-	"pentad.dev/pentad/internal/signon/signontest"
+	"pentad.dev/pentad/internal/foundation/signon"
+	"pentad.dev/pentad/internal/foundation/signon/signontest"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 )

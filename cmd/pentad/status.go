@@ -17,7 +17,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
 )

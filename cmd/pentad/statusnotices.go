@@ -6,7 +6,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity/join"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // serverPages returns the pages of the servers that answered.

@@ -8,7 +8,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // writeOutages writes which users can't write and which services fail, since when, and what to do.

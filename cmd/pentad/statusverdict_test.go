@@ -8,7 +8,7 @@ import (
 
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // seen returns the status page of a server in a cluster with the voters a to e.

@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/deadpeer"
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/process"
 )
 

@@ -15,7 +15,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/storestate"
+	"pentad.dev/pentad/internal/presentation/storestate"
 )
 
 func newStoreListCommand() *cobra.Command {

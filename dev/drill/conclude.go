@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
-	"pentad.dev/pentad/internal/recoveryreport"
+	"pentad.dev/pentad/internal/presentation/recoveryreport"
 )
 
 // conclude stops everything, judges the record, and writes the report. cause says why the steps were not completed.

@@ -18,7 +18,7 @@ import (
 	"pentad.dev/pentad/dev/drill/agreement"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 // Drill implements `pentad drill`.

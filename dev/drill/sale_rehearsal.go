@@ -22,7 +22,7 @@ import (
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
-	loadreport "pentad.dev/pentad/internal/loadtest/report"
+	loadreport "pentad.dev/pentad/internal/tooling/loadtest/report"
 	"pentad.dev/pentad/unitization/guard"
 )
 

@@ -9,7 +9,7 @@ import (
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample"
-	"pentad.dev/pentad/internal/loadtest"
+	"pentad.dev/pentad/internal/tooling/loadtest"
 )
 
 func TestASaleRefusesAnotherEstateAndPlantedFaults(t *testing.T) {

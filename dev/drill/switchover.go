@@ -15,7 +15,7 @@ import (
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
-	"pentad.dev/pentad/internal/recoveryreport"
+	"pentad.dev/pentad/internal/presentation/recoveryreport"
 )
 
 const (

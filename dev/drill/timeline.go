@@ -6,8 +6,8 @@ import (
 
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
-	"pentad.dev/pentad/internal/recoveryreport"
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/recoveryreport"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 // chartOutage records that a region is out of contact from now until chartReturn.

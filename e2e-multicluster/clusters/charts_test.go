@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/e2e-multicluster/kube/providers"
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 )
 
 // chartFile returns the path of a file that tools/e2e-charts.sh installs.

@@ -13,7 +13,7 @@ import (
 
 	"pentad.dev/pentad/e2e-multicluster/estate"
 	"pentad.dev/pentad/e2e-multicluster/kube"
-	"pentad.dev/pentad/internal/console"
+	"pentad.dev/pentad/internal/presentation/console"
 )
 
 func TestTheConsoleSteersARollout(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
 	"pentad.dev/pentad/e2e-multicluster/kube/processes"
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/process"
 )
 

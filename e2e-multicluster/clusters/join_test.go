@@ -26,7 +26,7 @@ import (
 	"pentad.dev/pentad/e2e-multicluster/kube/processes"
 	"pentad.dev/pentad/e2e-multicluster/kube/providers"
 	"pentad.dev/pentad/e2e-multicluster/netns"
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 )
 
 // KubeFed's chart runs as an Application in cluster1, with the real controller and webhook. It propagates its samples, Pentad takes them

@@ -25,8 +25,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/loadtest/report"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
+	"pentad.dev/pentad/internal/tooling/loadtest/report"
 	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/unitization/permit/stream"
 )

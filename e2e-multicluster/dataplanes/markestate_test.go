@@ -18,7 +18,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/xds-relay/lrs"
 )
 

@@ -21,7 +21,7 @@ import (
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 	"pentad.dev/pentad/xds-relay/lrs"
 	"pentad.dev/pentad/xds-relay/render"

@@ -19,7 +19,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/e2e-multicluster/kube"
 	"pentad.dev/pentad/e2e-multicluster/kube/providers"
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/process/suite"
 )
 

@@ -3,7 +3,7 @@ package kube
 import (
 	"path/filepath"
 
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 )
 
 // WriteImage writes an archive for [Cluster.Load] with an image that runs one program. The image holds the program, and the C libraries

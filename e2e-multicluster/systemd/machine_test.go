@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"pentad.dev/pentad/internal/kind"
+	"pentad.dev/pentad/internal/tooling/kind"
 )
 
 // shell begins each script. Nodes have no sudo and may lack curl and dig, but every Debian has runuser, Perl and getent.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/e2e-multicluster/released"
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"pentad.dev/pentad/internal/signon"
-	"pentad.dev/pentad/internal/signon/signontest"
+	"pentad.dev/pentad/internal/foundation/signon"
+	"pentad.dev/pentad/internal/foundation/signon/signontest"
 )
 
 func parseIssuers(t *testing.T, text string) (all []Issuer) {

@@ -27,7 +27,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/events"
-	"pentad.dev/pentad/internal/printable"
+	"pentad.dev/pentad/internal/foundation/printable"
 )
 
 // eventsResource is the name of events in paths.

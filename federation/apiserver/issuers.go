@@ -18,7 +18,7 @@ import (
 	"k8s.io/apiserver/plugin/pkg/authenticator/token/oidc"
 	"k8s.io/utils/ptr"
 
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/signon"
 )
 
 const maxIssuers = 16

@@ -15,7 +15,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/apiserver/registry"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // refuseOwned refuses a POST whose object has fields that only Pentad sets. The library's handler clears metadata.uid

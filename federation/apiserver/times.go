@@ -15,7 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/warning"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // timeNames are the names of the durations and times of Pentad's kinds.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // limitYAML refuses a YAML body that would take too much memory in the library's handlers, which only limit its size.

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"pentad.dev/pentad/internal/stall"
+	"pentad.dev/pentad/internal/foundation/stall"
 	"pentad.dev/pentad/process/backoff"
 )
 

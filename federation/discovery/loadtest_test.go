@@ -11,7 +11,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 )
 
 func TestAReaderThatIsCutOffTakesALoadTestAsStopped(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/audit"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
+	"pentad.dev/pentad/internal/foundation/audit"
 )
 
 // Trail returns the newest records of the audit trail. The caller must not append to it.

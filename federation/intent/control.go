@@ -9,7 +9,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/contract"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 	"pentad.dev/pentad/unitization/switchover"
 )
 

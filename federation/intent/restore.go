@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/audit"
+	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/unitization/switchover"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/audit"
+	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/unitization/switchover"
 )
 

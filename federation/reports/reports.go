@@ -7,7 +7,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/hook"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 // Withheld is the part of a cluster's feeds that relays and other agents don't get. They would refuse these kinds.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 )
 
 func TestARevocationEndsFirstApprovalsAndBreakGlass(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/peering"
 )

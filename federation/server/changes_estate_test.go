@@ -9,8 +9,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/changecontrol"
-	"pentad.dev/pentad/internal/signon/signontest"
+	"pentad.dev/pentad/internal/control/changecontrol"
+	"pentad.dev/pentad/internal/foundation/signon/signontest"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 // withCheckup adds the handlers for pentad doctor. They need no leader, and read nothing from the request.

@@ -4,7 +4,7 @@ import (
 	"pentad.dev/pentad/federation/internal/readiness"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/stores"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 	"pentad.dev/pentad/unitization/switchover"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 // webhookSilence is how long an agent may be silent before its reports about webhooks no longer count.

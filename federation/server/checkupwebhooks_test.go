@@ -12,7 +12,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/webhook"
 )

@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/stall"
+	"pentad.dev/pentad/internal/foundation/stall"
 	"pentad.dev/pentad/process/peering"
 )
 

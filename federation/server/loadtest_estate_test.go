@@ -24,7 +24,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
 	"pentad.dev/pentad/unitization/guard"

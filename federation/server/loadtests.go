@@ -11,8 +11,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/mark"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
+	"pentad.dev/pentad/internal/foundation/mark"
 )
 
 // heartbeats takes the heartbeats of load tests to the leader's controller, without a write to the log.

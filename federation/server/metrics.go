@@ -8,7 +8,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/apiserver"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // silentAfter is how long a cluster's agent must be silent for the metrics to count the cluster as silent.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"pentad.dev/pentad/federation/apiserver/registry"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/unitization/permit/stream"
 )
 

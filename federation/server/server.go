@@ -12,8 +12,8 @@ import (
 
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/logring"
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/logring"
+	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 )

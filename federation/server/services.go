@@ -19,7 +19,7 @@ import (
 	"pentad.dev/pentad/federation/internal/outage"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/federation/whereis"
-	"pentad.dev/pentad/internal/printable"
+	"pentad.dev/pentad/internal/foundation/printable"
 )
 
 // servicePages answer "where is service X?" from what this server holds: they need neither a leader nor a quorum.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // ShiftStatus is a traffic shift in a line.

@@ -15,7 +15,7 @@ import (
 
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 )

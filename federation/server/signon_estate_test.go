@@ -18,7 +18,7 @@ import (
 	"pentad.dev/pentad/federation/application/link"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/level"
-	"pentad.dev/pentad/internal/signon/signontest"
+	"pentad.dev/pentad/internal/foundation/signon/signontest"
 )
 
 // signOnEstate trusts a provider whose user is an admin. Its requests go to one server, which at first is a follower if there is any.

@@ -10,8 +10,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/reports"
-	"pentad.dev/pentad/internal/changecontrol"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/changecontrol"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/process"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application/rollout"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // ApplicationProblem names an Application that is Stalled, or not Ready after its rollout.

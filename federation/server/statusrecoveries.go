@@ -5,7 +5,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/contract"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/unitization/recovery"
 )
 

@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/stores"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/unitization/shift"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/intent"
-	"pentad.dev/pentad/internal/audit"
-	"pentad.dev/pentad/internal/audit/disk"
+	"pentad.dev/pentad/internal/foundation/audit"
+	"pentad.dev/pentad/internal/foundation/audit/disk"
 	"pentad.dev/pentad/process/backoff"
 )
 

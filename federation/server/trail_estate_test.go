@@ -12,8 +12,8 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/audit"
-	"pentad.dev/pentad/internal/audit/remote"
+	"pentad.dev/pentad/internal/foundation/audit"
+	"pentad.dev/pentad/internal/presentation/audit/remote"
 )
 
 // auditor returns a client of the running servers, once their files are complete.

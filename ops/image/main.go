@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"pentad.dev/pentad/internal/image"
+	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/process"
 )
 

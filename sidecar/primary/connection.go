@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"pentad.dev/pentad/internal/deadpeer"
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/process/outbound"
 )
 

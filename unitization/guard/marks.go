@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/unitization/route"

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"

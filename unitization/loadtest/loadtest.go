@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 )
 
 // Header is the HTTP header or gRPC metadata that carries the mark. An empty value is no mark.

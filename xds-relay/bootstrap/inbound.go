@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/xds-relay/internal/headers"
 )
 

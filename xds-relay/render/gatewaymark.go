@@ -7,7 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 )
 
 // headerWantedMark keeps the credential of a request from outside, until the front has checked it.

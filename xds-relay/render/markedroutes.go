@@ -12,7 +12,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 )
 
 const outsideChain = "pentad: this service is in the chain of no load test: list it in spec.calls of its caller's policy, and start a new test\n"

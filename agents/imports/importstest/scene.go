@@ -24,7 +24,7 @@ import (
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/tiers"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // Scene is an estate as a file in testdata/in describes it. Its center a1 is in the region a, and so on.

@@ -20,7 +20,7 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/webhook"

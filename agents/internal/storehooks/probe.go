@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/foundation/storehook"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/webhook"

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/mcs-api/config/crd"
 	"sigs.k8s.io/yaml"
 
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 )
 
 // Join returns the manifest with which a cluster joins, for `kubectl apply -f -`. Without tokens it is that for an upgrade.

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 //go:embed report.html

@@ -6,7 +6,7 @@ import (
 	"html/template"
 	"strings"
 
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 // The measures of the chart of requests, in SVG units. It shares its axis with the timeline above it.

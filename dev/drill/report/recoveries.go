@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev/drill/oracle"
-	"pentad.dev/pentad/internal/recoveryreport"
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/recoveryreport"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 // Recovery has the figures that a run reports, which are negative if unknown, beside an [oracle.Experience].

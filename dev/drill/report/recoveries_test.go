@@ -10,7 +10,7 @@ import (
 
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 func TestTheReportShowsOwnersAndRecoveries(t *testing.T) {

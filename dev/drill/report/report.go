@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev/drill/oracle"
-	"pentad.dev/pentad/internal/timeline"
+	"pentad.dev/pentad/internal/presentation/timeline"
 )
 
 // Report is the report of a drill. Times are seconds since the beginning of the drill. Durations are milliseconds.

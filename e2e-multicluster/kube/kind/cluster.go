@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
-	driver "pentad.dev/pentad/internal/kind"
+	driver "pentad.dev/pentad/internal/tooling/kind"
 )
 
 type cluster struct {

@@ -16,7 +16,7 @@ import (
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
 	"pentad.dev/pentad/e2e-multicluster/needs"
-	driver "pentad.dev/pentad/internal/kind"
+	driver "pentad.dev/pentad/internal/tooling/kind"
 )
 
 // Command runs a program, and returns what it prints.

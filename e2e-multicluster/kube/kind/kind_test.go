@@ -22,7 +22,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
-	driver "pentad.dev/pentad/internal/kind"
+	driver "pentad.dev/pentad/internal/tooling/kind"
 )
 
 func TestMain(m *testing.M) {

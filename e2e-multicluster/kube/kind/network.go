@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	driver "pentad.dev/pentad/internal/kind"
+	driver "pentad.dev/pentad/internal/tooling/kind"
 )
 
 // started connects a node that has just started to this machine and to the other nodes.

@@ -27,7 +27,7 @@ import (
 	"pentad.dev/pentad/federation/apiserver/storage"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/internal/schedule"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 	"pentad.dev/pentad/process/planted"
 )
 

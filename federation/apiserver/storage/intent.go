@@ -16,7 +16,7 @@ import (
 	"pentad.dev/pentad/federation/apiserver/actor"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/internal/audit"
+	"pentad.dev/pentad/internal/foundation/audit"
 )
 
 // ErrNotWritten means that a Backend didn't apply a command, and never will.

@@ -6,7 +6,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/adoption"
 	"pentad.dev/pentad/federation/stores"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 	"pentad.dev/pentad/unitization/recovery"
 	"pentad.dev/pentad/unitization/switchover"
 )

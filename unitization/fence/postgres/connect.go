@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pentad.dev/pentad/internal/deadpeer"
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/unitization/fence"
 )

@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/application"
-	"pentad.dev/pentad/internal/interpret"
+	"pentad.dev/pentad/internal/presentation/interpret"
 )
 
 // matrixWidth is the most clusters that get a column each in the list.

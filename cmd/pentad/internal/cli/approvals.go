@@ -6,7 +6,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 )
 
 // WriteWaiting writes which approvals of an object wait for a second person, and reports whether there are any.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
-	"pentad.dev/pentad/internal/printable"
+	"pentad.dev/pentad/internal/foundation/printable"
 	"pentad.dev/pentad/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/client"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 const collectsIn = 30 * time.Second

@@ -15,8 +15,8 @@ import (
 	"pentad.dev/pentad/agents/kubernetes/preflight"
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
 

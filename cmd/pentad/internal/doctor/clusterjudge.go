@@ -14,7 +14,7 @@ import (
 
 	"pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 const asAdmin = "try again as an administrator of the cluster"

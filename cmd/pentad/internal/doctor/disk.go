@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 func newDiskCommand() *cobra.Command {

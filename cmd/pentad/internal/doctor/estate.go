@@ -15,7 +15,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 // Summarizer returns what pentad status concludes from the servers that answered. It must be pure.

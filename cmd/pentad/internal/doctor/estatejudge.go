@@ -12,7 +12,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 const inPods = "for a pod, see docs/guides/run/doctor.md#a-pod"

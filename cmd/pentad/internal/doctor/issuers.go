@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 // issuers says whether each server can verify the tokens that any server accepts.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 func TestAServerThatWouldRefuseTokensFails(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/client"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 func TestResults(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/config"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/yamlfile"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
 

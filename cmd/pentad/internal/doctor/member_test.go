@@ -14,7 +14,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/server"
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 func TestABrokenMemberIsNotOK(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"pentad.dev/pentad/internal/checkup"
+	"pentad.dev/pentad/internal/control/checkup"
 )
 
 func TestTheFirstUpgradedServerNamesTheTriggersThatTheNextLevelDisarms(t *testing.T) {

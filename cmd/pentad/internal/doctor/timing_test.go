@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 func TestSettingsForADistanceAreJudgedTogether(t *testing.T) {

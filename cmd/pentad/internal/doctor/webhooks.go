@@ -1,8 +1,8 @@
 package doctor
 
 import (
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 // webhooks says who can call the webhooks of stores. level is the estate's.

@@ -3,8 +3,8 @@ package doctor
 import (
 	"testing"
 
-	"pentad.dev/pentad/internal/checkup"
-	"pentad.dev/pentad/internal/storehook"
+	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/storehook"
 )
 
 func TestAWebhookPassesOnlyIfItWasSeenToRefuseStrangers(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
 )

@@ -19,7 +19,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/internal/signon"
+	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 )

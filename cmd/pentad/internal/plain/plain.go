@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"pentad.dev/pentad/internal/printable"
+	"pentad.dev/pentad/internal/foundation/printable"
 )
 
 // Table writes rows below their titles. A column without any value is left out, and lines end without spaces. Cells may contain

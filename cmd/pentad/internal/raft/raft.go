@@ -12,7 +12,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/internal/overview"
+	"pentad.dev/pentad/internal/control/overview"
 	"pentad.dev/pentad/process"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
-	"pentad.dev/pentad/internal/audit"
-	"pentad.dev/pentad/internal/audit/remote"
+	"pentad.dev/pentad/internal/foundation/audit"
+	"pentad.dev/pentad/internal/presentation/audit/remote"
 )
 
 // readerOf returns a Reader of servers with these handlers.

@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/internal/audit"
+	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/process"
 )
 

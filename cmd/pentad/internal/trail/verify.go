@@ -13,9 +13,9 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
-	"pentad.dev/pentad/internal/audit"
-	"pentad.dev/pentad/internal/audit/disk"
-	"pentad.dev/pentad/internal/audit/remote"
+	"pentad.dev/pentad/internal/foundation/audit"
+	"pentad.dev/pentad/internal/foundation/audit/disk"
+	"pentad.dev/pentad/internal/presentation/audit/remote"
 	"pentad.dev/pentad/process"
 )
 

@@ -10,7 +10,7 @@ import (
 	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 )
 
 // observe returns the input of the state machine, and the placement of the spec's content.

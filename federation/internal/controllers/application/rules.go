@@ -14,7 +14,7 @@ import (
 	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/internal/contract"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 )
 
 // spareReleases is how many releases before the newest one are kept although nothing uses them.

@@ -7,7 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/mark"
+	"pentad.dev/pentad/internal/foundation/mark"
 	"pentad.dev/pentad/unitization/shift"
 )
 

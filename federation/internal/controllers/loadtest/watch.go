@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/survey"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 	"pentad.dev/pentad/unitization/shift"
 )
 

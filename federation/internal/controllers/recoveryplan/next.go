@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/changecontrol"
+	"pentad.dev/pentad/internal/control/changecontrol"
 	"pentad.dev/pentad/unitization/recovery"
 	"pentad.dev/pentad/unitization/shift"
 )

@@ -13,7 +13,7 @@ import (
 
 	gomysql "github.com/go-sql-driver/mysql"
 
-	"pentad.dev/pentad/internal/deadpeer"
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/process/outbound"
 	"pentad.dev/pentad/unitization/fence"
 )
