@@ -15,7 +15,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null))
 
 .DEFAULT_GOAL := help
 .PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
-	generate check-generated check-api verify e2e-tutorials clean check-go
+	generate check-generated check-api verify verify-changed e2e-tutorials clean check-go
 
 help: ## show this list
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -79,6 +79,9 @@ endif
 
 verify: check-go ## run the long checks, about five hours on two cores (SUITES="stores clusters": only those; SUITES=list names them)
 	@tools/verify.sh $(SUITES)
+
+verify-changed: check-go ## run the suites that your changes need (BASE=commit: since then, instead of main; LIST=1 only names them)
+	@LIST="$(LIST)" tools/verify.sh changed $(BASE)
 
 # Only builds with the tag planted can break rules on purpose (process/planted).
 PLANTED = $(shell grep -rlw --include='*_test.go' 'suite.Planted' . | xargs -n 1 dirname | sort -u)

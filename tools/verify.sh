@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs the suites that the arguments name, or all of them. With the argument list, it prints their names. Each suite takes at most
-# 20 minutes on two cores. Unlike the gate, some suites judge times, so they need a quiet machine.
+# Runs the suites that the arguments name, or all of suites.txt. Each suite takes at most 20 minutes on two cores. Unlike the gate,
+# some suites judge times, so they need a quiet machine.
+#   tools/verify.sh list            prints their names
+#   tools/verify.sh changed [BASE]  runs those that the changes need; with LIST=1, it only names them
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suites=(static race-servers race-estates race-units race-agents models fuzz processes distance upgrades drills dataplanes registries entries console stores keepers store-drills clusters members releases applications
-	kind-clusters kind-applications kind-helm kind-guides benchmarks)
+mapfile -t suites < <(tools/suites.sh)
 
 static() {
 	step "generated files" make check-generated
@@ -78,7 +79,7 @@ members() {
 releases() { step "rollouts and switchovers in real clusters" make e2e-clusters RUN="$releases"; }
 applications() { step "applying, dividing and adopting in real clusters" make e2e-clusters RUN="$applications"; }
 
-# on_kind NAME PARTS runs parts of make e2e-kind. Without Docker, a suite that was named fails, and a run of all suites lists it as not run.
+# on_kind NAME PARTS runs parts of make e2e-kind. Without Docker, a suite that was named fails, and any other is listed as not run.
 named=$#
 on_kind() {
 	if [ "$named" != 0 ] || tools/e2e-kind.sh check; then
@@ -91,6 +92,8 @@ kind-clusters() { on_kind "the provider kind, and members on it" "provider examp
 kind-applications() { on_kind "Applications on kind" applications; }
 kind-helm() { on_kind "an estate installed by Helm" helm; }
 kind-guides() { on_kind "the package under systemd, and the tutorial with kind" "systemd tutorials"; }
+
+unprivileged() { step "make demo and make test, without root" tools/unprivileged.sh make demo test; }
 
 # benchmarks runs each benchmark once, to see that it works. The figures of so short a run mean nothing.
 benchmarks() {
@@ -111,6 +114,15 @@ benchmarks() {
 if [ "$*" = list ]; then
 	echo "${suites[*]}"
 	exit
+fi
+if [ "${1:-}" = changed ]; then
+	needed=$(tools/suites.sh "$@" | paste -sd ' ' -)
+	echo "suites that the changes need: ${needed:-none}"
+	if [ -z "$needed" ] || [ -n "${LIST:-}" ]; then exit 0; fi
+
+	read -ra suites <<<"$needed"
+	named=0
+	set --
 fi
 [ $# != 0 ] || set -- "${suites[@]}"
 for suite; do
