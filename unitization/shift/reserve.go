@@ -7,15 +7,38 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// Reserve lets a Recovery prepare for the loss of some centers as a shift prepares for a peak. It returns the planned load of o's services and
-// their callees after o's moves, and Good if warm instances carry it. seen must show these centers as silent. Reserve changes seen.
+// Reservation lets a Recovery prepare for the loss of some centers as a shift prepares for a peak. It remembers recent
+// demand, and since when instances are ready. The zero value is ready for use.
+type Reservation struct {
+	services map[string]*history
+}
+
+// Plan adds a sample, which must show the centers in gone as silent. It returns the planned load of the services and their
+// callees, and Good if warm instances carry it. planned is the previous result. Plan changes the sample.
+func (v *Reservation) Plan(
+	services []v1alpha1.ShiftService, planned []v1alpha1.ShiftedService, sample Sample, gone []string,
+) ([]v1alpha1.ShiftedService, Verdict) {
+	spec := &v1alpha1.TrafficShiftSpec{Services: services}
+	v.services = noteServices(v.services, sample, spec.Ramp.HoldFor(), false)
+
+	state := v1alpha1.ShiftState{Services: planned}
+	r := &run{spec: spec, seen: Seen{Services: sample.Services}, state: *state.DeepCopy()}
+
+	return r.reserve(gone)
+}
+
+// Reserve is like [Reservation.Plan], for the services of a shift that a Watch has observed. It changes seen.
 func Reserve(o *v1alpha1.TrafficShift, seen Seen, gone []string) ([]v1alpha1.ShiftedService, Verdict) {
-	r, shares, verdict := newRun(o, seen), layout{}, Verdict{Good, "enough instances are warm"}
+	return newRun(o, seen).reserve(gone)
+}
+
+func (r *run) reserve(gone []string) ([]v1alpha1.ShiftedService, Verdict) {
+	seen, shares, verdict := r.seen, layout{}, Verdict{Good, "enough instances are warm"}
 	isGone := func(center string, _ float64) bool { return slices.Contains(gone, center) }
 	for _, s := range seen.Services {
 		s.Owners = s.Moved
 	}
-	for _, spec := range o.Spec.Services {
+	for _, spec := range r.spec.Services {
 		s := seen.Services[spec.Name]
 		arrives := s.arrival(nil)
 		if maps.DeleteFunc(arrives, isGone); arrives.Sum() == 0 { // the survivors may have been scaled to zero

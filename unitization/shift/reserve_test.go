@@ -2,7 +2,9 @@ package shift
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 )
@@ -27,5 +29,45 @@ func TestAReserveCoversTheCentersThatTakeOver(t *testing.T) {
 		if fmt.Sprint(got[0].Planned) != c.planned || verdict.Is != c.want {
 			t.Errorf("%s: got %v and %v, want %s and %s", name, got[0].Planned, verdict, c.planned, c.want)
 		}
+	}
+}
+
+func TestAReservationPlansLikeAShiftThatPrepares(t *testing.T) {
+	o := &v1alpha1.TrafficShift{}
+	o.Spec.Services = []v1alpha1.ShiftService{{Name: "orders", Peak: 200}}
+	o.Status.Phase = v1alpha1.ShiftPreparing
+	gone := []string{"a"}
+
+	var reservation Reservation
+	var watch Watch
+	answers := map[Answer]bool{}
+
+	for i, demand := range []float64{100, 100, 100, 900, 100, 100, 100, 100, 100, 100, 100} {
+		sample := func() Sample {
+			return Sample{
+				Now:     time.Unix(int64(10*i), 0),
+				InForce: func(uint64) bool { return true },
+				WarmUp:  map[string]time.Duration{"orders": 15 * time.Second},
+				Services: map[string]*Service{"orders": {
+					PerInstance: 100,
+					Demand:      Amounts{"a": demand},
+					Usual:       Table{"a": {"b": 1}},
+					Centers:     map[string]Center{"b": {Ready: 3}},
+				}},
+			}
+		}
+
+		got, gotVerdict := reservation.Plan(o.Spec.Services, o.Status.Services, sample(), gone)
+		want, wantVerdict := Reserve(o, watch.Observe(o, sample()), gone)
+		if !reflect.DeepEqual(got, want) || gotVerdict != wantVerdict {
+			t.Fatalf("sample %d: got %v and %v, want %v and %v", i, got, gotVerdict, want, wantVerdict)
+		}
+
+		o.Status.Services = got
+		answers[gotVerdict.Is] = true
+	}
+
+	if !answers[Good] || !answers[Unknown] {
+		t.Errorf("got the answers %v, want good and unknown ones", answers)
 	}
 }

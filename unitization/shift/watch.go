@@ -94,21 +94,31 @@ func (w *Watch) Observe(o *v1alpha1.TrafficShift, sample Sample) Seen {
 	if seen.InForce {
 		seen.Watched = now.Sub(w.inForce)
 	}
-	hold, kept := o.Spec.Ramp.HoldFor(), map[string]*history{}
-	for name, s := range sample.Services {
-		h := w.services[name]
-		if h == nil {
-			h = &history{ready: map[string]readiness{}}
-		}
-		h.noteInstances(s, now, sample.WarmUp[name], !o.Status.Phase.Running())
-		h.noteDemand(s, now, min(max(hold, shortestRecent), longestRecent))
+	hold := o.Spec.Ramp.HoldFor()
+	w.services = noteServices(w.services, sample, hold, !o.Status.Phase.Running())
+	for name, h := range w.services {
 		h.noteCalls(sample.Calls[name], now, hold, seen.Watched == 0, resumed)
-		kept[name] = h
 	}
-	w.services = kept
 	w.noteResults(o, sample)
 	seen.Checks = w.judge(o, seen, sample.Calls)
 	return seen
+}
+
+// noteServices adds a sample's instances and demand to the past, and returns the histories of the sample's services.
+func noteServices(past map[string]*history, sample Sample, hold time.Duration, planOnly bool) map[string]*history {
+	kept := map[string]*history{}
+	for name, s := range sample.Services {
+		h := past[name]
+		if h == nil {
+			h = &history{ready: map[string]readiness{}}
+		}
+
+		h.noteInstances(s, sample.Now, sample.WarmUp[name], planOnly)
+		h.noteDemand(s, sample.Now, min(max(hold, shortestRecent), longestRecent))
+		kept[name] = h
+	}
+
+	return kept
 }
 
 // queryHistory is the recent past of one query in one cluster.

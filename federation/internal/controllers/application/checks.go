@@ -9,31 +9,23 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/placement"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/unitization/shift"
 )
 
-const (
-	// reportLag is how long load reports may still contain calls from before a soak, at the default interval of relays.
-	reportLag = 10 * time.Second
-	// queryEvery is the longest time between two rounds of an agent's queries.
-	queryEvery = 15 * time.Second
-)
+// queryEvery is the longest time between two rounds of an agent's queries.
+const queryEvery = 15 * time.Second
 
 // checker judges the soaks of one application. It remembers the present one only. A new leader collects its own evidence.
 type checker struct {
 	loads    contract.Loads
 	since    time.Time
 	services map[string]*serviceCalls
-	queries  map[checkedQuery]*shift.QueryTrial
+	queries  checks.Queries
 	// plan is the latest placement.
 	plan placement.Plan
-}
-
-type checkedQuery struct {
-	cluster, text string
-	check         int
 }
 
 func newChecker(env contract.Env) *checker { return &checker{loads: env.Loads} }
@@ -41,14 +33,14 @@ func newChecker(env contract.Env) *checker { return &checker{loads: env.Loads} }
 // judge applies the checks to the clusters of a soak that began at since. If it returns neither good nor bad, evidence is missing.
 func (c *checker) judge(app *v1alpha1.Application, clusters []string, reports map[string]application.Report, since, now time.Time) (good, bad bool, why string) {
 	if c.services == nil || !c.since.Equal(since) {
-		c.since, c.services, c.queries = since, map[string]*serviceCalls{}, map[checkedQuery]*shift.QueryTrial{}
+		c.since, c.services, c.queries = since, map[string]*serviceCalls{}, checks.Queries{}
 	}
 	s := newSubject(app, clusters, reports)
 	if len(s.assignments) == 0 {
 		return false, false, "no cluster of the step has reported"
 	}
 	for _, name := range s.services {
-		if c.services[name] == nil || now.Sub(since) <= reportLag {
+		if c.services[name] == nil || now.Sub(since) <= checks.ReportLag {
 			c.services[name] = &serviceCalls{last: c.loads.Service(name), each: map[load.Track]*shift.Trial{}}
 		} else {
 			c.services[name].count(c.loads.Service(name), s, now)
@@ -62,7 +54,7 @@ func (c *checker) judge(app *v1alpha1.Application, clusters []string, reports ma
 		} else if of = c.judgeCalls(check, s); of.Is != shift.Bad && !c.expectsCalls(app.Status.Rollout) {
 			of = uncalled
 		}
-		verdict = shift.Worst(verdictOn(fmt.Sprintf("spec.rollout.checks[%d]", i), of), verdict)
+		verdict = shift.Worst(checks.About(fmt.Sprintf("spec.rollout.checks[%d]", i), of), verdict)
 	}
 	return verdict.Is == shift.Good, verdict.Is == shift.Bad, verdict.Why
 }
@@ -117,13 +109,15 @@ func (c *checker) judgeQuery(app *v1alpha1.Application, check int, s subject, re
 	var all []shift.Verdict
 	spareIdle := !c.expectsCalls(app.Status.Rollout) || slices.ContainsFunc(s.assignments, func(a v1alpha1.Assignment) bool { return !c.plan.Idle[a.Cluster] })
 	for _, a := range s.assignments {
-		report, key := reports[a.Cluster], checkedQuery{a.Cluster, application.OrderOf(app, a).Queries[check], check}
-		at := slices.IndexFunc(report.Results, func(r application.Result) bool { return r.Query == key.text })
+		report, ordered := reports[a.Cluster], app.Spec.Rollout.Checks[check]
+		ordered.Query = application.OrderOf(app, a).Queries[check]
+		at := slices.IndexFunc(report.Results, func(r application.Result) bool { return r.Query == ordered.Query })
 		if at < 0 {
-			all = append(all, noEvidence("cluster %s has reported no result yet: its agent needs a Prometheus", a.Cluster))
+			all = append(all, checks.Unknown("cluster %s has reported no result yet: its agent needs a Prometheus", a.Cluster))
 			continue
 		}
-		result := shift.Result{Cluster: a.Cluster, Round: report.Round, Value: report.Results[at].Value, Error: report.Results[at].Error}
+		found := report.Results[at]
+		result := shift.Result{Cluster: a.Cluster, Check: check, Round: report.Round, Value: found.Value, Error: found.Error}
 		if math.IsNaN(result.Value) || math.IsInf(result.Value, 0) {
 			result.Error = fmt.Sprintf("the query gives %g", result.Value)
 		}
@@ -131,10 +125,7 @@ func (c *checker) judgeQuery(app *v1alpha1.Application, check int, s subject, re
 			all = append(all, uncalled)
 			continue
 		}
-		if c.queries[key] == nil {
-			c.queries[key] = &shift.QueryTrial{}
-		}
-		all = append(all, c.queries[key].Judge(app.Spec.Rollout.Checks[check], result, now, queryEvery))
+		all = append(all, c.queries.Judge(ordered, result, now, queryEvery))
 	}
 	return shift.Worst(all...)
 }
@@ -145,17 +136,17 @@ func (c *checker) judgeCalls(check v1alpha1.ShiftCheck, s subject) shift.Verdict
 		return shift.Verdict{Is: shift.Good, Why: "not judged at 0 %"}
 	}
 	if len(s.services) == 0 {
-		return noEvidence("the application has no Service whose calls could be judged: use a query")
+		return checks.Unknown("the application has no Service whose calls could be judged: use a query")
 	}
 	var all []shift.Verdict
 	for _, name := range s.services {
 		for _, v := range c.services[name].judge(check, s.changed) {
-			all = append(all, verdictOn(name, v))
+			all = append(all, checks.About(name, v))
 		}
 	}
 	if len(all) == 0 {
-		return noEvidence("no call to the new release has been counted yet: reports of Envoy and gRPC libraries count from %s into the soak; "+
-			"see `pentad service show %s`", reportLag, s.services[0])
+		return checks.Unknown("no call to the new release has been counted yet: reports of Envoy and gRPC libraries count "+
+			"from %s into the soak; see `pentad service show %s`", checks.ReportLag, s.services[0])
 	}
 	return shift.Worst(all...)
 }
@@ -177,7 +168,7 @@ func (c *serviceCalls) count(latest load.Load, s subject, now time.Time) {
 		for _, t := range tracks {
 			n = n.Add(latest.Tracks[t].Sub(c.last.Tracks[t]))
 		}
-		return shift.Calls{Ended: n.Succeeded + n.Failed, Failed: n.Failed, Issued: n.Issued, Timed: n.Latency.Count, Seconds: n.Latency.Sum}
+		return checks.Calls(n)
 	}
 	control := added(s.control...)
 	c.together.Add(now, added(s.changed...), control)
@@ -196,15 +187,15 @@ func (c *serviceCalls) count(latest load.Load, s subject, now time.Time) {
 // judge takes the tracks together, so that a standby cluster without calls holds nothing up. One bad track is still bad.
 func (c *serviceCalls) judge(check v1alpha1.ShiftCheck, changed []load.Track) (all []shift.Verdict) {
 	if !c.last.Known {
-		all = append(all, noEvidence("the load is unknown: %s", c.last.Why))
+		all = append(all, checks.Unknown("the load is unknown: %s", c.last.Why))
 	}
 	if check.MaxErrorPercent != nil && 100*float64(c.lost) > check.MaxErrorPercent.Float()*float64(c.ended) {
-		all = append(all, noEvidence("%d of %d calls found no endpoint", c.lost, c.ended))
+		all = append(all, checks.Unknown("%d of %d calls found no endpoint", c.lost, c.ended))
 	}
 	for _, t := range changed {
 		if trial := c.each[t]; trial != nil {
 			if v := trial.Judge(check); v.Is == shift.Bad {
-				all = append(all, verdictOn("cluster "+t.Cluster, v))
+				all = append(all, checks.About("cluster "+t.Cluster, v))
 			}
 		}
 	}
@@ -212,12 +203,4 @@ func (c *serviceCalls) judge(check v1alpha1.ShiftCheck, changed []load.Track) (a
 		all = append(all, c.together.Judge(check))
 	}
 	return all
-}
-
-func noEvidence(format string, a ...any) shift.Verdict {
-	return shift.Verdict{Is: shift.Unknown, Why: fmt.Sprintf(format, a...)}
-}
-
-func verdictOn(what string, v shift.Verdict) shift.Verdict {
-	return shift.Verdict{Is: v.Is, Why: what + ": " + v.Why}
 }

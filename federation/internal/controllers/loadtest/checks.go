@@ -2,12 +2,12 @@ package loadtest
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/unitization/shift"
 )
@@ -16,8 +16,7 @@ const (
 	// shortWindow holds one load report at the relays' default interval, so earlier calls don't hide sudden errors. longWindow has the
 	// calls that show a check to be good.
 	shortWindow, longWindow = 6 * time.Second, time.Minute
-	// leastCalls is how many calls a place needs to be judged alone. Otherwise one failed call would stop a test.
-	leastCalls = 10
+
 	queryEvery = time.Second
 )
 
@@ -63,19 +62,19 @@ func (h *callHistory) judge(check v1alpha1.ShiftCheck) shift.Verdict {
 	verdict := judgeCounts(check, together)
 	switch {
 	case h.unknown != "":
-		verdict = shift.Verdict{Is: shift.Unknown, Why: "the load is unknown: " + h.unknown}
-	case together.Ended() < leastCalls:
-		verdict = shift.Verdict{Is: shift.Unknown, Why: fmt.Sprintf("%d real calls were reported lately: a test needs real traffic beside it", together.Ended())}
+		verdict = checks.Unknown("the load is unknown: %s", h.unknown)
+	case together.Ended() < checks.LeastCalls:
+		verdict = checks.Unknown("%d real calls were reported lately: a test needs real traffic beside it", together.Ended())
 	}
 	for _, place := range slices.Sorted(maps.Keys(h.latest.places)) {
 		for _, began := range []callTotals{short, long} {
 			n := h.latest.places[place].Sub(began.places[place])
-			if v := judgeCounts(check, n); v.Is == shift.Bad && n.Ended() >= leastCalls {
-				return shift.Verdict{Is: shift.Bad, Why: place + ": " + v.Why}
+			if v := judgeCounts(check, n); v.Is == shift.Bad && n.Ended() >= checks.LeastCalls {
+				return checks.About(place, v)
 			}
 			open := n.Issued - min(n.Issued, n.Ended())
-			if n.Failed += open; open >= leastCalls && judgeCounts(check, n).Is == shift.Bad {
-				verdict = shift.Worst(verdict, shift.Verdict{Is: shift.Unknown, Why: fmt.Sprintf("%s: %d of %d calls have no outcome", place, open, n.Issued)})
+			if n.Failed += open; open >= checks.LeastCalls && judgeCounts(check, n).Is == shift.Bad {
+				verdict = shift.Worst(verdict, checks.Unknown("%s: %d of %d calls have no outcome", place, open, n.Issued))
 			}
 		}
 	}
@@ -84,34 +83,20 @@ func (h *callHistory) judge(check v1alpha1.ShiftCheck) shift.Verdict {
 
 // judgeCounts counts a shed call as failed, and compares with no other center: a test must stop even if users suffer everywhere.
 func judgeCounts(check v1alpha1.ShiftCheck, n load.Counts) shift.Verdict {
-	var trial shift.Trial
-	calls := shift.Calls{Ended: n.Ended(), Failed: n.Failed + n.Shed, Issued: n.Issued, Timed: n.Latency.Count, Seconds: n.Latency.Sum}
-	trial.Add(time.Time{}, calls, shift.Calls{})
-	return trial.Judge(check)
+	n.Failed += n.Shed
+	return checks.JudgeCalls(check, checks.Calls(n))
 }
 
-// queryHistory follows one query in each cluster. A cluster whose agent stops reporting stays, and turns unknown.
-type queryHistory map[string]*clusterQuery
+// latestResults has the latest result of one query in each cluster. A cluster whose agent stops reporting stays, and turns unknown.
+type latestResults map[string]shift.Result
 
-type clusterQuery struct {
-	trial  shift.QueryTrial
-	latest shift.Result
-}
-
-func (h queryHistory) note(r shift.Result) {
-	if h[r.Cluster] == nil {
-		h[r.Cluster] = &clusterQuery{}
-	}
-	h[r.Cluster].latest = r
-}
-
-func (h queryHistory) judge(check v1alpha1.ShiftCheck, now time.Time) shift.Verdict {
+func (h latestResults) judge(queries *checks.Queries, check v1alpha1.ShiftCheck, now time.Time) shift.Verdict {
 	var all []shift.Verdict
 	for _, cluster := range slices.Sorted(maps.Keys(h)) {
-		all = append(all, h[cluster].trial.Judge(check, h[cluster].latest, now, queryEvery))
+		all = append(all, queries.Judge(check, h[cluster], now, queryEvery))
 	}
 	if len(all) == 0 {
-		return shift.Verdict{Is: shift.Unknown, Why: "no agent has reported a result yet: one in a center of the chain needs a Prometheus"}
+		return checks.Unknown("no agent has reported a result yet: one in a center of the chain needs a Prometheus")
 	}
 	return shift.Worst(all...)
 }

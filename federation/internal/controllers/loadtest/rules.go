@@ -10,8 +10,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/internal/contract"
-	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/shift"
@@ -134,11 +134,7 @@ func records(o *v1alpha1.LoadTest) []feed.Change {
 		panic(fmt.Sprintf("intent: Marking %q cannot be encoded: %v", o.Name, err))
 	}
 	all := []feed.Change{{Kind: model.KindMarking, Key: o.Name, Value: value}}
-	if slices.ContainsFunc(o.Spec.Checks, func(c v1alpha1.ShiftCheck) bool { return c.Query != "" }) {
-		queries := &modelpb.Shift{Name: queriesKey(o), Uid: string(o.UID), QueryIntervalMs: uint32(queryEvery.Milliseconds())}
-		all = append(all, trafficshift.Record(queries, &v1alpha1.TrafficShiftSpec{Checks: o.Spec.Checks}, nil))
-	}
-	return all
+	return append(all, checks.Order(queriesKey(o), string(o.UID), o.Spec.Checks, queryEvery)...)
 }
 
 // queriesKey has a slash, so that it is no shift's name.

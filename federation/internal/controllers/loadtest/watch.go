@@ -9,12 +9,12 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers/trafficshift"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/internal/control/changecontrol"
-	"pentad.dev/pentad/unitization/shift"
 )
 
 // releasesEvery is how often a watch reads the reports about all Applications.
@@ -39,7 +39,8 @@ type watch struct {
 	releases   map[string]string
 	releasesAt time.Time
 	calls      callHistory
-	queries    [v1alpha1.MaxShiftChecks]queryHistory
+	results    [v1alpha1.MaxShiftChecks]latestResults
+	queries    checks.Queries
 }
 
 func (w *watch) close() {
@@ -137,19 +138,19 @@ func (w *watch) addChecks(s *seen, lookup v1alpha1.Lookup, o *v1alpha1.LoadTest)
 		if !slices.ContainsFunc(s.services, func(t answers.TestedService) bool { return t.Centers[cluster.Spec.Center].Ready > 0 }) {
 			continue
 		}
-		report := trafficshift.Report(w.env.Feeds, cluster.Name, queriesKey(o), string(o.UID))
-		for _, r := range report.GetResults() {
-			if i := r.GetCheck(); i < v1alpha1.MaxShiftChecks {
-				if w.queries[i] == nil {
-					w.queries[i] = queryHistory{}
+		report := checks.Report(w.env.Feeds, cluster.Name, queriesKey(o), string(o.UID))
+		for _, r := range checks.Results(cluster, report) {
+			if i := r.Check; i < v1alpha1.MaxShiftChecks {
+				if w.results[i] == nil {
+					w.results[i] = latestResults{}
 				}
-				w.queries[i].note(shift.Result{Cluster: cluster.Name, Round: report.GetRound(), Value: r.GetValue(), Error: r.GetError()})
+				w.results[i][cluster.Name] = r
 			}
 		}
 	}
 	for i, check := range o.Spec.Checks {
 		if check.Query != "" {
-			s.checks = append(s.checks, w.queries[i].judge(check, s.at))
+			s.checks = append(s.checks, w.results[i].judge(&w.queries, check, s.at))
 		} else {
 			s.checks = append(s.checks, w.calls.judge(check))
 		}

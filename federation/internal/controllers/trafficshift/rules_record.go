@@ -1,11 +1,11 @@
 package trafficshift
 
 import (
-	"fmt"
+	"slices"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/shift"
 )
@@ -15,20 +15,15 @@ func records(o *v1alpha1.TrafficShift) []feed.Change {
 	if !o.Status.Phase.Running() && !o.Status.TriesQueries {
 		return nil
 	}
-	record := &modelpb.Shift{Name: o.Name, Uid: string(o.UID), QueryIntervalMs: uint32(shift.QueryInterval(&o.Spec).Milliseconds())}
-	return []feed.Change{Record(record, &o.Spec, o.Status.Services)}
+	record := checks.Record(o.Name, string(o.UID), o.Spec.Checks, shift.QueryInterval(&o.Spec))
+	return []feed.Change{Record(record, o.Status.Services, o.Spec.Services)}
 }
 
-// Record adds the queries of a spec and the state of services to a record, and encodes it.
-func Record(record *modelpb.Shift, spec *v1alpha1.TrafficShiftSpec, services []v1alpha1.ShiftedService) feed.Change {
-	for i, check := range spec.Checks {
-		if check.Query != "" {
-			record.Queries = append(record.Queries, &modelpb.ShiftQuery{Check: uint32(i), Query: check.Query})
-		}
-	}
+// Record adds the state of services to a record, marks the steered ones, and encodes it.
+func Record(record *modelpb.Shift, services []v1alpha1.ShiftedService, steered []v1alpha1.ShiftService) feed.Change {
 	for _, s := range services {
 		service := &modelpb.ShiftedService{Name: s.Name}
-		_, service.Steered = spec.Service(s.Name)
+		service.Steered = slices.ContainsFunc(steered, func(spec v1alpha1.ShiftService) bool { return spec.Name == s.Name })
 		for _, row := range s.Table {
 			service.Table = append(service.Table, &modelpb.ShiftRow{From: row.From, To: row.To})
 		}
@@ -42,9 +37,5 @@ func Record(record *modelpb.Shift, spec *v1alpha1.TrafficShiftSpec, services []v
 		}
 		record.Services = append(record.Services, service)
 	}
-	value, err := model.Encode(record)
-	if err != nil {
-		panic(fmt.Sprintf("intent: Shift %q cannot be encoded: %v", record.GetName(), err))
-	}
-	return feed.Change{Kind: model.KindShift, Key: record.GetName(), Value: value}
+	return checks.Encode(record)
 }

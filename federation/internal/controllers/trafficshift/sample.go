@@ -10,11 +10,9 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
-	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/load"
-	"pentad.dev/pentad/federation/model"
-	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/federation/tiers"
 	"pentad.dev/pentad/unitization/shift"
@@ -43,15 +41,45 @@ func (s *sampler) close() {
 	*s = sampler{cfg: s.cfg}
 }
 
-// Sample returns one sample for a shift, which need not be declared. It reads all feeds.
-func Sample(env contract.Env, view contract.View, o *v1alpha1.TrafficShift) shift.Sample {
+// Subject is what a sample is about: a TrafficShift, or a scale step of a Recovery.
+type Subject struct {
+	// Name and UID are those of its Shift record.
+	Name, UID string
+	Services  []v1alpha1.ShiftService
+	Moves     []v1alpha1.PlannedMove
+}
+
+// Sample returns one sample, in which Others has only the ownership. It reads all feeds.
+func Sample(env contract.Env, view contract.View, of Subject) shift.Sample {
 	s := sampler{cfg: env}
 	defer s.close()
-	return s.sample(view, []*v1alpha1.TrafficShift{o})[0]
+
+	sample := s.sampleServices(view, []Subject{of})[0]
+	s.addReports(&sample, view.Lookup(), of)
+
+	return sample
 }
 
 // sample returns a sample for each shift.
-func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all []shift.Sample) {
+func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) []shift.Sample {
+	subjects := make([]Subject, len(live))
+	for i, o := range live {
+		subjects[i] = Subject{Name: o.Name, UID: string(o.UID), Services: o.Spec.Services, Moves: o.Status.Plan}
+	}
+
+	all := s.sampleServices(view, subjects)
+	for i, o := range live {
+		all[i].Others = s.others(view, o)
+		if o.Status.Phase.Running() || o.Status.TriesQueries {
+			s.addReports(&all[i], view.Lookup(), subjects[i])
+		}
+	}
+
+	return all
+}
+
+// sampleServices returns a sample of the instances and the load for each subject.
+func (s *sampler) sampleServices(view contract.View, live []Subject) (all []shift.Sample) {
 	if len(live) == 0 {
 		s.close()
 		return nil
@@ -59,7 +87,7 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 	s.readDeclared(view)
 	names, wanted := make([][]string, len(live)), map[string]bool{}
 	for i, o := range live {
-		names[i] = s.withCallees(&o.Spec)
+		names[i] = s.withCallees(o.Services)
 		for _, name := range names[i] {
 			wanted[name] = true
 		}
@@ -77,7 +105,7 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 	}
 	for i, o := range live {
 		sample := shift.Sample{
-			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: s.others(view, o),
+			Now: time.Now(), Revision: view.Revision(), InForce: s.cfg.Loads.InForce, Others: shift.Others{Ownership: view.Ownership()},
 			Services: map[string]*shift.Service{}, WarmUp: map[string]time.Duration{}, Calls: map[string]map[string]shift.Calls{},
 		}
 		for _, name := range names[i] {
@@ -85,7 +113,6 @@ func (s *sampler) sample(view contract.View, live []*v1alpha1.TrafficShift) (all
 			s.addService(&sample, o, name, service)
 			addProblems(sample.Services[name], o.Name, problems[name])
 		}
-		s.addReports(&sample, view.Lookup(), o)
 		all = append(all, sample)
 	}
 	return all
@@ -105,9 +132,9 @@ func (s *sampler) readDeclared(view contract.View) {
 	}
 }
 
-// withCallees returns the services of a spec and those that they call, the nearest first.
-func (s *sampler) withCallees(spec *v1alpha1.TrafficShiftSpec) (names []string) {
-	for _, service := range spec.Services {
+// withCallees returns some services and those that they call, the nearest first.
+func (s *sampler) withCallees(services []v1alpha1.ShiftService) (names []string) {
+	for _, service := range services {
 		names = append(names, service.Name)
 	}
 	for i := 0; i < len(names); i++ {
@@ -123,7 +150,7 @@ func (s *sampler) withCallees(spec *v1alpha1.TrafficShiftSpec) (names []string) 
 }
 
 // addService adds one service to a sample. exported is nil if no cluster exports it.
-func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, name string, exported *catalog.Service) {
+func (s *sampler) addService(sample *shift.Sample, o Subject, name string, exported *catalog.Service) {
 	at, ok := s.places[name]
 	if !ok || at.of != exported {
 		at = placesOf(exported, s.callers)
@@ -141,7 +168,8 @@ func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, nam
 	}
 	if exported != nil && exported.Units != nil {
 		if m := sample.Ownership.Maps[exported.Units.Unitization]; m != nil {
-			service.Owners, service.Moved = shift.Owners(exported.Units.Unitization, m, nil), shift.Owners(exported.Units.Unitization, m, o.Status.Plan)
+			service.Owners = shift.Owners(exported.Units.Unitization, m, nil)
+			service.Moved = shift.Owners(exported.Units.Unitization, m, o.Moves)
 		}
 	}
 	arriving := map[string]load.Rate{}
@@ -162,7 +190,8 @@ func (s *sampler) addService(sample *shift.Sample, o *v1alpha1.TrafficShift, nam
 		totals[key.Center] = totals[key.Center].Add(total)
 	}
 	for center, c := range totals {
-		calls[center] = shift.Calls{Ended: c.Succeeded + c.Failed, Failed: c.Failed, Issued: c.Issued, Timed: c.Latency.Count, Seconds: c.Latency.Sum / 1000}
+		c.Latency.Sum /= 1000
+		calls[center] = checks.Calls(c)
 	}
 	sample.Services[name], sample.Calls[name] = service, calls
 }
@@ -178,18 +207,11 @@ func addProblems(service *shift.Service, shiftName string, problems []survey.Pro
 	}
 }
 
-// addReports adds what the agents report about a shift.
-func (s *sampler) addReports(sample *shift.Sample, declared v1alpha1.Lookup, o *v1alpha1.TrafficShift) {
-	if !o.Status.Phase.Running() && !o.Status.TriesQueries {
-		return
-	}
+// addReports adds what the agents report about a subject.
+func (s *sampler) addReports(sample *shift.Sample, declared v1alpha1.Lookup, o Subject) {
 	for cluster := range declared.Clusters() {
-		report, center := Report(s.cfg.Feeds, cluster.Name, o.Name, string(o.UID)), cluster.Spec.Center
-		for _, result := range report.GetResults() {
-			sample.Results = append(sample.Results, shift.Result{
-				Cluster: cluster.Name, Center: center, Check: int(result.GetCheck()), Round: report.GetRound(), Value: result.GetValue(), Error: result.GetError(),
-			})
-		}
+		report, center := checks.Report(s.cfg.Feeds, cluster.Name, o.Name, o.UID), cluster.Spec.Center
+		sample.Results = append(sample.Results, checks.Results(cluster, report)...)
 		for _, limit := range report.GetLimits() {
 			if service := sample.Services[limit.GetService()]; service != nil {
 				c := service.Centers[center]
@@ -198,23 +220,6 @@ func (s *sampler) addReports(sample *shift.Sample, declared v1alpha1.Lookup, o *
 			}
 		}
 	}
-}
-
-// Report returns the report of a cluster's agent about a shift, or nil.
-func Report(feeds *feed.Set, cluster, name, uid string) *modelpb.ShiftReport {
-	log, ok := feeds.Get(model.ReportsFeed(cluster))
-	if !ok {
-		return nil
-	}
-	record, ok := log.Get(model.KindShiftReport, name)
-	if !ok {
-		return nil
-	}
-	report, err := model.DecodeShiftReport(name, record.Value)
-	if err != nil || report.GetUid() != uid { // the feed has refused invalid records already
-		return nil
-	}
-	return report
 }
 
 // others returns what other shifts and switchovers mean for a shift.

@@ -34,7 +34,8 @@ func scaleProblem(lookup v1alpha1.Lookup, t v1alpha1.ScaleTarget) string {
 // scale plans the load of the step's services, and waits for instances. Applications read the step themselves, in package placement.
 // A wrong target fails the step, but the others are still scaled.
 func (o *Observer) scale(v contract.View, r *v1alpha1.Recovery, s *v1alpha1.StepStatus, a *attempt, now time.Time) v1alpha1.StepState {
-	next, draft := s.StepState, &v1alpha1.TrafficShift{}
+	next := s.StepState
+	var services []v1alpha1.ShiftService
 	var problem, waits string
 	for _, t := range s.Scale {
 		if wrong := scaleProblem(v.Lookup(), t); wrong != "" {
@@ -42,16 +43,15 @@ func (o *Observer) scale(v contract.View, r *v1alpha1.Recovery, s *v1alpha1.Step
 		} else if app, ok := v1alpha1.Get[*v1alpha1.Application](v.Lookup(), t.Application); ok {
 			waits = cmp.Or(waits, o.targets.Unscaled(app, r))
 		} else {
-			draft.Spec.Services = append(draft.Spec.Services, v1alpha1.ShiftService{Name: t.Name, Peak: t.Peak})
+			services = append(services, v1alpha1.ShiftService{Name: t.Name, Peak: t.Peak})
 		}
 	}
 	ready := shift.Verdict{Is: shift.Good, Why: "the replicas are ready"}
-	if len(draft.Spec.Services) > 0 {
-		draft.Name, draft.UID = keyOf(r, s), r.UID
-		draft.Status.Phase, draft.Status.Plan, draft.Status.Services = v1alpha1.ShiftPreparing, placement.MovesOf(r), s.Services
-		sample := trafficshift.Sample(o.without(v.Lookup(), r.Status.Centers), v, draft)
+	if len(services) > 0 {
+		subject := trafficshift.Subject{Name: keyOf(r, s), UID: string(r.UID), Services: services, Moves: placement.MovesOf(r)}
+		sample := trafficshift.Sample(o.without(v.Lookup(), r.Status.Centers), v, subject)
 		sample.Now = now
-		next.Services, ready = shift.Reserve(draft, a.watch.Observe(draft, sample), r.Status.Centers)
+		next.Services, ready = a.reservation.Plan(services, s.Services, sample, r.Status.Centers)
 	}
 	if next.Message = cmp.Or(problem, waits, ready.Why); problem != "" {
 		next.Phase = v1alpha1.StepFailed

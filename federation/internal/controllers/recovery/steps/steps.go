@@ -29,9 +29,9 @@ type attempt struct {
 	state  v1alpha1.StepState
 	looked time.Time
 	// answered is when the agent that calls the hook was chosen, or last made progress.
-	answered time.Time
-	checker  *Checker
-	watch    shift.Watch
+	answered    time.Time
+	checker     *Checker
+	reservation shift.Reservation
 }
 
 // New returns an Observer. Only one goroutine at a time may use it.
@@ -72,7 +72,7 @@ func Records(r *v1alpha1.Recovery) (all []feed.Change) {
 	for i := range r.Status.Steps {
 		switch s := &r.Status.Steps[i]; {
 		case s.InForce && len(s.Services) > 0:
-			all = append(all, trafficshift.Record(&modelpb.Shift{Name: keyOf(r, s), Uid: string(r.UID)}, &v1alpha1.TrafficShiftSpec{}, s.Services))
+			all = append(all, trafficshift.Record(&modelpb.Shift{Name: keyOf(r, s), Uid: string(r.UID)}, s.Services, nil))
 		case s.Phase != v1alpha1.StepRunning:
 		case s.Cluster != "":
 			all = append(all, order(r, s))
