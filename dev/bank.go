@@ -6,11 +6,11 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/system"
 	postgreslocal "pentad.dev/pentad/unitization/fence/postgres/local"
 )
 
@@ -120,7 +120,7 @@ type bank struct {
 	// folder contains the databases and the files of their keepers.
 	folder string
 	// user runs the databases and their keepers. It is nil unless this process runs as root.
-	user     *syscall.Credential
+	user     *system.User
 	declared bool
 }
 

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,6 +20,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper"
 )
@@ -182,9 +182,13 @@ func (s *Site) layForwarders() error {
 	if err != nil {
 		return err
 	}
+	socket, err := s.sidecarSocket(s.path("state"))
+	if err != nil {
+		return err
+	}
 	return s.add(Spec{Name: name, Role: RoleSidecar, Place: place.Place, Listeners: listeners, dir: s.path("state")}, sidecarConfig{
 		"relays": s.Relays(place.Center), "dataDir": s.path("state", name), "certificates": certs,
-		"listen": map[string]string{"socket": sidecarSocket, "admin": at[adminListener]}, "stores": stores,
+		"listen": map[string]string{"socket": socket, "admin": at[adminListener]}, "stores": stores,
 	})
 }
 
@@ -195,18 +199,18 @@ func (b *bank) close() {
 	}
 }
 
-func credential(name string) (*syscall.Credential, error) {
+func credential(name string) (*system.User, error) {
 	found, err := user.Lookup(name)
 	if err != nil {
 		return nil, fmt.Errorf("a database must not run as root: %w: install its Debian package, or run as another user", err)
 	}
 	uid, errUID := strconv.ParseUint(found.Uid, 10, 32)
 	gid, errGID := strconv.ParseUint(found.Gid, 10, 32)
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, errors.Join(errUID, errGID)
+	return &system.User{UID: int(uid), GID: int(gid)}, errors.Join(errUID, errGID)
 }
 
 // handOver gives a folder with its content to a user. It does nothing if owner is nil.
-func handOver(folder string, owner *syscall.Credential) error {
+func handOver(folder string, owner *system.User) error {
 	if owner == nil {
 		return nil
 	}
@@ -214,7 +218,7 @@ func handOver(folder string, owner *syscall.Credential) error {
 		if err != nil {
 			return err
 		}
-		return os.Lchown(path, int(owner.Uid), int(owner.Gid))
+		return os.Lchown(path, owner.UID, owner.GID)
 	})
 }
 

@@ -15,13 +15,15 @@ import urllib.parse
 from typing import Any
 
 CELL, JOURNAL, OVERRUN = sys.argv[1], sys.argv[2], float(sys.argv[3])
+# The clock of all records (system.SinceBoot in Go). macOS has no CLOCK_BOOTTIME.
+CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC_RAW)
 
 
 def write(entry: dict[str, object], deadline: float) -> bool:
     """Appends an entry unless the deadline has passed. The lock makes the check and the write one step."""
     with open(JOURNAL, "a") as journal:
         fcntl.flock(journal, fcntl.LOCK_EX)
-        at = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+        at = time.clock_gettime_ns(CLOCK)
         if time.time() >= deadline:
             return False
         journal.write(json.dumps({"at": at, "cell": CELL, **entry}) + "\n")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -63,7 +64,7 @@ type Spec struct {
 	// dir is the folder in which the child runs. If it is empty, that is the supervisor's.
 	dir string
 	// user is the user that the child runs as. If it is nil, that is the supervisor's.
-	user *syscall.Credential
+	user *system.User
 }
 
 // Listener is a name with an address, which never changes.
@@ -216,10 +217,6 @@ func (c *child) command(binary, logs string, listeners []*net.TCPListener) (*exe
 		cmd.Env = append(cmd.Env, oneThread)
 	}
 	cmd.Env = append(cmd.Env, c.spec.Env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.spec.user}
-	if c.spec.Role == RoleKeeper {
-		cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM // the database then shuts down cleanly
-	}
 	return cmd, files, nil
 }
 

@@ -9,11 +9,13 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/peeruser"
 )
@@ -48,11 +50,8 @@ type reply struct {
 	Processes []ProcessStatus `json:"processes,omitempty"`
 }
 
-// socketIn returns the path of the control socket in an open directory. The path leads through the file descriptor, because the
-// directory's own path may be longer than that of a Unix socket can be.
-func socketIn(dir *os.File) string {
-	return fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), controlSocket)
-}
+// socketIn returns the path of the control socket in a data directory.
+func socketIn(dir shortcut) string { return filepath.Join(dir.path, controlSocket) }
 
 // control serves the control socket of a Site.
 type control struct {
@@ -67,7 +66,7 @@ type control struct {
 
 // serveControl serves the control socket for a user until stop is called.
 func serveControl(site *Site, user uint32) (*control, error) {
-	dir, err := os.Open(site.cfg.Data)
+	dir, err := openShortcut(site.cfg.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +78,7 @@ func serveControl(site *Site, user uint32) (*control, error) {
 		}
 	}
 	if err != nil {
-		_ = dir.Close()
+		dir.close()
 		return nil, fmt.Errorf("create %s: %w: use a data directory on a file system with Unix sockets", site.path(controlSocket), err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -88,7 +87,7 @@ func serveControl(site *Site, user uint32) (*control, error) {
 		cancel()
 		_ = listener.Close()
 		running.Wait()
-		_ = dir.Close()
+		dir.close()
 	})}
 	running.Go(func() {
 		for ctx.Err() == nil {
@@ -192,13 +191,18 @@ func call(ctx context.Context, data string, r Request, out io.Writer) ([]Process
 }
 
 func dialControl(ctx context.Context, data string) (conn net.Conn, err error) {
-	dir, err := os.Open(data)
+	if err := system.NeedUnix("pentad dev"); err != nil {
+		return nil, &process.UsageError{Err: err}
+	}
+
+	dir, err := openShortcut(data)
 	if err == nil {
-		defer dir.Close()
+		defer dir.close()
 		conn, err = new(net.Dialer).DialContext(ctx, "unix", socketIn(dir))
 	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOTDIR):
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOTDIR),
+		errors.Is(err, syscall.ENOTSOCK):
 		return nil, process.Usagef("no estate of pentad dev is running in the directory %q: start one with pentad dev, or name its directory with --data", data)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, process.Usagef("the directory %q belongs to another user: run the command as the user who started pentad dev", data)

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/internal/tooling/kind"
 	"pentad.dev/pentad/process"
@@ -19,6 +21,13 @@ type Dev struct{ cfg Config }
 
 // New refuses an invalid configuration before it starts or changes anything.
 func New(cfg Config) (*Dev, error) {
+	if err := system.NeedUnix("pentad dev"); err != nil {
+		return nil, &process.UsageError{Err: err}
+	}
+	if cfg.Kind != nil && cfg.ImageArchive == "" && runtime.GOOS != "linux" {
+		return nil, process.Usagef("--kind: the clusters need a Linux build of Pentad: pass its image with --image-archive")
+	}
+
 	if _, err := cfg.estate(); err != nil {
 		return nil, err
 	}

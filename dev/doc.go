@@ -33,7 +33,8 @@
 //   - The supervisor binds a child's listeners, passes them on by file descriptor, and closes its own copies at once. Otherwise
 //     the kernel would accept connections to a killed child, and they would hang.
 //   - Children die with the supervisor, in whatever way that ends (PR_SET_PDEATHSIG). This signal depends on the thread that
-//     forked. So one locked thread starts all children, and lives as long as the supervisor.
+//     forked. So one locked thread starts all children, and lives as long as the supervisor. On macOS, and with the build
+//     tag portable, each child has a watchdog process instead.
 //   - Each child has its own process group. So Ctrl-C reaches only the supervisor, which stops the children in order (clients
 //     first, servers last).
 //   - A process that has ended is started again only by an explicit call.

@@ -81,6 +81,9 @@ func TestChildrenDieWithAKilledSupervisorAndItsFolderCanBeUsedAtOnce(t *testing.
 			t.Errorf("process %d ended before its supervisor", pid)
 		}
 	}
+	if err := syscall.Kill(pids[0], syscall.SIGSTOP); err != nil { // a paused child must end too
+		t.Fatal(err)
+	}
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

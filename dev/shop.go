@@ -2,7 +2,9 @@ package dev
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -10,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -133,7 +136,7 @@ func placeShop(e *Estate) (*Shop, error) {
 	}
 	for i := range shop.Gateways {
 		place := regions[i][len(regions[i])-1]
-		shop.Gateways[i] = Gateway{Place: place, Name: "gateway-" + place.Center, source: fmt.Sprintf("127.0.0.%d", 2+i)}
+		shop.Gateways[i] = Gateway{Place: place, Name: "gateway-" + place.Center, source: gatewaySource(i)}
 	}
 	return shop, nil
 }
@@ -177,4 +180,27 @@ func (s *Site) declareShop(ctx context.Context) error {
 		_, err := c.ServicePolicies().Apply(ctx, policy, options)
 		return err
 	})
+}
+
+// gatewaySource returns the IP address from which a gateway connects.
+func gatewaySource(index int) string { return fmt.Sprintf("127.0.0.%d", 2+index) }
+
+// CheckShopAddresses returns an error if this machine lacks a loopback address of the shop's gateways. Linux has all of 127.0.0.0/8,
+// but macOS starts with only 127.0.0.1.
+func CheckShopAddresses() error {
+	if system.Linux {
+		return nil
+	}
+
+	var missing []error
+	for i := range len(Shop{}.Gateways) {
+		source := gatewaySource(i)
+		listener, err := net.Listen("tcp", net.JoinHostPort(source, "0"))
+		if err != nil {
+			missing = append(missing, fmt.Errorf("this machine lacks the address %s: run `sudo ifconfig lo0 alias %[1]s`", source))
+			continue
+		}
+		_ = listener.Close()
+	}
+	return errors.Join(missing...)
 }

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/bootstrap"
 )
@@ -22,8 +24,20 @@ const (
 	linkListener   = "link"
 )
 
-// sidecarSocket is in the folder in which a sidecar and its Envoy run. The whole path of that folder may be too long for a socket.
-const sidecarSocket = "/proc/self/cwd/sidecar.sock"
+// sidecarSocket returns a short path of the socket in the directory in which a sidecar and its Envoy run.
+func (s *Site) sidecarSocket(directory string) (string, error) {
+	const name = "sidecar.sock"
+	if system.Linux {
+		return "/proc/self/cwd/" + name, nil
+	}
+
+	link, err := linkShortcut(directory)
+	if err != nil {
+		return "", err
+	}
+	s.shortcuts = append(s.shortcuts, link)
+	return filepath.Join(link.path, name), nil
+}
 
 // layShop configures the processes of the shop, and adds its instances to the registries.
 func (s *Site) layShop() (err error) {
@@ -68,7 +82,11 @@ func (s *Site) layShopCell(cell *ShopCell, script string) error {
 		return err
 	}
 	cell.Sidecar = "sidecar-" + instance
-	if err := s.laySidecar(cell, folder); err != nil {
+	socket, err := s.sidecarSocket(folder)
+	if err != nil {
+		return err
+	}
+	if err := s.laySidecar(cell, folder, socket); err != nil {
 		return err
 	}
 	name := "envoy-" + instance
@@ -78,7 +96,7 @@ func (s *Site) layShopCell(cell *ShopCell, script string) error {
 	}
 	cell.Address, cell.link = at[publicListener], at[linkListener]
 	text, _, err := bootstrap.Envoy(bootstrap.EnvoyConfig{
-		Config: bootstrap.Config{Node: name, Region: cell.Region, Center: cell.Center, Sidecar: sidecarSocket},
+		Config: bootstrap.Config{Node: name, Region: cell.Region, Center: cell.Center, Sidecar: socket},
 		Listen: at[egressListener], Admin: at[adminListener], Inbound: []string{cell.Address + "=" + app[adminListener]},
 	})
 	if err != nil {
@@ -96,7 +114,7 @@ type sidecarConfig map[string]any
 
 func (sidecarConfig) Validate() error { return nil }
 
-func (s *Site) laySidecar(cell *ShopCell, folder string) error {
+func (s *Site) laySidecar(cell *ShopCell, folder, socket string) error {
 	at, listeners, err := s.listen(cell.Sidecar, adminListener)
 	if err != nil {
 		return err
@@ -107,7 +125,7 @@ func (s *Site) laySidecar(cell *ShopCell, folder string) error {
 	}
 	return s.add(Spec{Name: cell.Sidecar, Role: RoleSidecar, Place: cell.Place, Listeners: listeners, dir: folder}, sidecarConfig{
 		"relays": s.Relays(cell.Center), "dataDir": s.path("state", cell.Sidecar), "certificates": certs,
-		"listen": map[string]string{"socket": sidecarSocket, "admin": at[adminListener]},
+		"listen": map[string]string{"socket": socket, "admin": at[adminListener]},
 		"guard":  map[string]string{"service": ShopService, "writeLimit": "1s"},
 	})
 }

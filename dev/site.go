@@ -123,6 +123,8 @@ type Site struct {
 	shop  *Shop
 	bank  *bank
 	links *links
+	// shortcuts lead to the sockets of sidecars.
+	shortcuts []shortcut
 	// lookups is the configuration of the agent that serves DNS. It is nil without Config.Lookups.
 	lookups *agents.Config
 	// sale is nil without Config.Sale.
@@ -251,6 +253,9 @@ func (s *Site) Close() {
 	s.closing.Do(func() {
 		if s.supervisor != nil {
 			s.supervisor.Close()
+		}
+		for _, link := range s.shortcuts {
+			link.close()
 		}
 		s.links.close()
 		s.bank.close()

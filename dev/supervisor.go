@@ -11,14 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
 )
-
-// timerSlack is how much later the kernel may end a child's sleep. After each wake-up, the monitor thread of Go's runtime polls every
-// 20 µs. With the usual slack of 50 µs, thirty processes spend a fifth of their processor time on that.
-const timerSlack = time.Millisecond
 
 // stopGrace is the default time that a child may take to stop before it is killed.
 const stopGrace = 2 * time.Second
@@ -48,7 +43,7 @@ func newSupervisor(binary, logs string, grace time.Duration, log *slog.Logger, n
 	go func() {
 		runtime.LockOSThread() // never unlocked: when the goroutine ends, the thread ends, and the remaining children with it
 		defer close(s.done)
-		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0) // children inherit it from this thread, see prctl(2)
+		relaxTimers()
 		for fork := range s.forks {
 			fork()
 		}
@@ -135,8 +130,9 @@ func (s *Supervisor) Start(name string) error {
 		return err
 	}
 	cmd, files, err := c.command(s.binary, s.logs, listeners)
+	var release func()
 	if err == nil {
-		err = s.fork(cmd)
+		release, err = s.fork(cmd, c.spec)
 		for _, f := range files {
 			_ = f.Close()
 		}
@@ -147,20 +143,25 @@ func (s *Supervisor) Start(name string) error {
 	}
 	c.cmd, c.state, c.end, c.gone, c.exit = cmd, StateRunning, StateExited, make(chan struct{}), ""
 	s.tell(c, Event{State: StateRunning, At: at, Done: record.Now()})
-	go s.collect(c, cmd)
+	go s.collect(c, cmd, release)
 	return nil
 }
 
-func (s *Supervisor) fork(cmd *exec.Cmd) error {
-	result := make(chan error)
-	s.forks <- func() { result <- cmd.Start() }
-	return <-result
+func (s *Supervisor) fork(cmd *exec.Cmd, spec Spec) (release func(), err error) {
+	done := make(chan struct{})
+	s.forks <- func() {
+		defer close(done)
+		release, err = startChild(cmd, spec)
+	}
+	<-done
+	return release, err
 }
 
 // collect waits for the end of a process, and records it.
-func (s *Supervisor) collect(c *child, cmd *exec.Cmd) {
+func (s *Supervisor) collect(c *child, cmd *exec.Cmd, release func()) {
 	_ = cmd.Wait()
 	done := record.Now()
+	release()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	at := c.asked
@@ -195,7 +196,7 @@ func (s *Supervisor) Kill(names ...string) {
 		}
 	}
 	for _, pid := range others {
-		_ = syscall.Kill(pid, syscall.SIGKILL) // an error means that it has ended
+		_ = system.Kill(pid, syscall.SIGKILL) // an error means that it has ended
 	}
 	for _, gone := range waits {
 		<-gone

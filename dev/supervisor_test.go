@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 func TestEveryProcessRunsWithItsListenersAndStopsInOrder(t *testing.T) {
@@ -268,6 +269,10 @@ func TestPortsAreBelowTheEphemeralRange(t *testing.T) {
 }
 
 func TestNoOtherSocketGetsAPortBeforeItsProcessStartsOrWhileItIsDead(t *testing.T) {
+	if !system.Linux {
+		t.Skip("a portable reservation keeps only other pools away, as process/port tests")
+	}
+
 	site := open(t, smallConfig(t, t.TempDir()))
 	at := netip.MustParseAddrPort(site.Relays("hz-a")[0])
 	// choose binds as another estate does when it looks for a free port.

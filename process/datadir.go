@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 const (
@@ -37,7 +39,7 @@ func OpenDataDir(path, owner string) (*DataDir, error) {
 	if err != nil {
 		return nil, &UsageError{err}
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := system.TryLock(lock); err != nil {
 		_ = lock.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			return nil, Usagef("data folder %s is in use by another process: stop it, or name another folder", path)

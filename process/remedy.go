@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,6 +32,8 @@ func portRemedy(address string, err error) string {
 	number, _ := strconv.Atoi(port)
 	var lookup *net.DNSError
 	switch {
+	case errors.Is(err, syscall.EADDRINUSE) && runtime.GOOS == "darwin":
+		return fmt.Sprintf("another listener has the port: find it with `lsof -nP -i :%s`, or choose another port", port)
 	case errors.Is(err, syscall.EADDRINUSE) && number == 53:
 		return "another process has the port, often systemd-resolved on 127.0.0.53: listen on one address of this machine that `ss -lntup sport = :53` doesn't show"
 	case errors.Is(err, syscall.EADDRINUSE):

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // WriteFile writes a new file. The file appears under its name only when it is complete and on disk. If the name exists already,
@@ -28,6 +30,9 @@ func WriteFile(path string, write func(io.Writer) error) (err error) {
 			_ = os.Remove(part.Name())
 		}
 	}()
+	if err := system.EnforceMode(part.Name(), 0o600); err != nil {
+		return err
+	}
 	buffered := bufio.NewWriterSize(part, 64<<10)
 	if err := errors.Join(write(buffered), buffered.Flush()); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -38,7 +43,7 @@ func WriteFile(path string, write func(io.Writer) error) (err error) {
 	if err := moveNew(os.Link, part.Name(), path); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return syncFolder(filepath.Dir(path))
+	return system.SyncDirectory(filepath.Dir(path))
 }
 
 // moveNew renames a file to a name that doesn't exist yet. It uses a hard link, which never replaces a file that has appeared
@@ -66,20 +71,14 @@ func ReplaceFile(path string, data []byte, mode fs.FileMode) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = part.Write(data)
+	if err = system.EnforceMode(part.Name(), mode); err == nil {
+		_, err = part.Write(data)
+	}
 	if err = errors.Join(err, part.Chmod(mode), part.Sync(), part.Close()); err == nil {
 		err = os.Rename(part.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(part.Name()))
 	}
-	return syncFolder(dir)
-}
-
-func syncFolder(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return system.SyncDirectory(dir)
 }

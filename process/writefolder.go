@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // File is a file that WriteFolder writes.
@@ -33,7 +35,7 @@ func WriteFolder(path, aside string, files map[string]File) (err error) {
 			_ = os.RemoveAll(part)
 		}
 	}()
-	if err := errors.Join(os.RemoveAll(part), os.MkdirAll(part, 0o700)); err != nil {
+	if err := errors.Join(os.RemoveAll(part), os.MkdirAll(part, 0o700), system.EnforceMode(part, 0o700)); err != nil {
 		return &UsageError{err}
 	}
 	folders := map[string]bool{part: true}
@@ -48,7 +50,7 @@ func WriteFolder(path, aside string, files map[string]File) (err error) {
 		}
 	}
 	for folder := range folders {
-		if err := syncFolder(folder); err != nil {
+		if err := system.SyncDirectory(folder); err != nil {
 			return err
 		}
 	}
@@ -60,7 +62,7 @@ func WriteFolder(path, aside string, files map[string]File) (err error) {
 	if err := os.Rename(part, path); err != nil { // replaces only an empty folder
 		return err
 	}
-	return syncFolder(filepath.Dir(path))
+	return system.SyncDirectory(filepath.Dir(path))
 }
 
 func writeSynced(path string, file File) error {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/xds-relay/render"
 )
@@ -124,8 +124,8 @@ func (in *inbound) exposures() []string {
 	if len(ports) == 0 {
 		return nil
 	}
-	four, _ := os.ReadFile("/proc/net/tcp")
-	six, _ := os.ReadFile("/proc/net/tcp6")
+	four, _ := system.ReadProc("net/tcp")
+	six, _ := system.ReadProc("net/tcp6")
 	return exposed(string(four)+string(six), ports)
 }
 

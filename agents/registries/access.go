@@ -15,6 +15,7 @@ import (
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 )
@@ -116,7 +117,7 @@ func (a *access) readFiles(dir string) error {
 		if f.path == "" {
 			continue
 		}
-		if !filepath.IsAbs(f.path) {
+		if !system.IsAbs(f.path) {
 			f.path = filepath.Join(dir, f.path)
 		}
 		var err error

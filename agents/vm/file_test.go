@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // twoInstances returns a fleet without checks. Its file has two instances.
@@ -23,6 +25,10 @@ func twoInstances(t testing.TB) *fleet {
 }
 
 func TestAnAtomicReplacementIsTakenWithinMilliseconds(t *testing.T) {
+	if !system.Linux {
+		t.Skip("without the leases of Linux, every file must settle first")
+	}
+
 	f := twoInstances(t)
 	f.replace()
 	r, _ := startWith(t, f.path, never, func(*Source) {})
@@ -98,7 +104,12 @@ func halfFile(t testing.TB, broken breakage) error {
 	return nil
 }
 
-func TestAHalfWrittenFileIsNeverShown(t *testing.T) { check(t, halfFile(t, breakage{})) }
+func TestAHalfWrittenFileIsNeverShown(t *testing.T) {
+	if !system.Linux {
+		t.Skip("only Linux reports that a file is open for writing")
+	}
+	check(t, halfFile(t, breakage{}))
+}
 
 func TestABadFileLeavesTheLastGoodOneInForceAndSaysWhy(t *testing.T) {
 	f := twoInstances(t)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // slots limits how many checks run at once, and divides that number among the services: a service may start another check only
@@ -138,9 +140,9 @@ func isShortage(err error) bool {
 
 // affordable returns how many checks may run at once without using up the process's limit of open files.
 func affordable(most int) int {
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+	limit, _, err := system.OpenFilesLimit()
+	if err != nil {
 		return most
 	}
-	return int(max(2, min(uint64(most), uint64(limit.Cur)/4)))
+	return int(max(2, min(uint64(most), limit/4)))
 }

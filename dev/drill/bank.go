@@ -13,6 +13,8 @@ import (
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
+	"pentad.dev/pentad/process"
 )
 
 const (
@@ -46,6 +48,9 @@ func (c Config) bank() (*dev.BankConfig, error) {
 	driver, known := map[string]string{StoryPostgres: v1alpha1.DriverPostgres, StoryMariaDB: v1alpha1.DriverMySQL, StoryMySQL: v1alpha1.DriverMySQL}[c.Story]
 	if !known {
 		return nil, nil
+	}
+	if err := system.NeedLinux("the keeper"); err != nil {
+		return nil, process.Usagef("story %s: %w", c.Story, err)
 	}
 	bank := &dev.BankConfig{Driver: driver, Asynchronous: c.Plant == PlantAsynchronous, NoPermits: c.Plant == PlantAlive, Keep: c.Keep}
 	bank.MySQL, bank.Archive = c.Story == StoryMySQL, c.Story == StoryPostgres && c.Plant == ""

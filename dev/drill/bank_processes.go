@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
@@ -104,7 +105,7 @@ func (b *bank) signalFuses(center string, signal syscall.Signal) {
 
 func signalAll(pids []int, signal syscall.Signal) {
 	for _, pid := range pids {
-		_ = syscall.Kill(pid, signal) // an error means that it has ended
+		_ = system.Kill(pid, signal) // an error means that it has ended
 	}
 }
 
@@ -147,10 +148,10 @@ func (b *bank) stopKeepers(ctx context.Context) error {
 		b.signalFuses(old, signal)
 		signalAll(keepers, signal)
 	}
-	signal(syscall.SIGSTOP)
+	signal(system.SIGSTOP)
 	b.recorder.mark(report.MarkKill, old, "the keepers in "+old+" are stopped")
 	err = b.disaster(ctx, "keepers-stopped")
-	signal(syscall.SIGCONT)
+	signal(system.SIGCONT)
 	if err != nil {
 		return err
 	}

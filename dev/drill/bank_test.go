@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"pentad.dev/pentad/internal/foundation/system"
+	"pentad.dev/pentad/process"
 )
 
 func TestFlagsThatDontFitAStoryWithDatabasesAreRefused(t *testing.T) {
@@ -25,6 +28,10 @@ func TestFlagsThatDontFitAStoryWithDatabasesAreRefused(t *testing.T) {
 }
 
 func TestADrillWithoutItsDatabaseSaysWhatToInstall(t *testing.T) {
+	if !system.Linux {
+		t.Skip("the drills with databases need Linux")
+	}
+
 	t.Setenv("PATH", t.TempDir())
 	data := filepath.Join(t.TempDir(), "data")
 	_, err := New(Config{Story: StoryMariaDB, Data: data, Out: io.Discard})
@@ -33,5 +40,16 @@ func TestADrillWithoutItsDatabaseSaysWhatToInstall(t *testing.T) {
 	}
 	if _, err := os.Stat(data); !errors.Is(err, os.ErrNotExist) {
 		t.Error("something was created")
+	}
+}
+
+func TestADrillWithDatabasesSaysThatItNeedsLinux(t *testing.T) {
+	if system.Linux {
+		t.Skip("only for macOS and the build tag portable")
+	}
+
+	_, err := New(Config{Story: StoryPostgres, Data: t.TempDir(), Out: io.Discard})
+	if _, usage := errors.AsType[*process.UsageError](err); !usage || !strings.Contains(err.Error(), "needs Linux") {
+		t.Errorf("got %v, want a usage error that names Linux", err)
 	}
 }

@@ -18,7 +18,9 @@ import (
 	"pentad.dev/pentad/dev/drill/agreement"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/presentation/timeline"
+	"pentad.dev/pentad/process"
 )
 
 // Drill implements `pentad drill`.
@@ -70,6 +72,9 @@ const electionTimeout = 350 * time.Millisecond
 
 // New refuses an invalid configuration before it starts or changes anything.
 func New(cfg Config) (*Drill, error) {
+	if err := system.NeedUnix("pentad drill"); err != nil {
+		return nil, &process.UsageError{Err: err}
+	}
 	if err := errors.Join(cfg.story(), cfg.validate()); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -10,10 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/report"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -49,11 +47,10 @@ func checkMachine(cfg Config, shop bool) error {
 			need,
 		)
 	}
-	var files unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil && files.Max < filesNeeded {
+	if _, files, err := system.OpenFilesLimit(); err == nil && files < filesNeeded {
 		return fmt.Errorf(
 			"open files: a process may open %d, but a drill needs %d: raise the limit (ulimit -n)",
-			files.Max,
+			files,
 			filesNeeded,
 		)
 	}
@@ -62,13 +59,12 @@ func checkMachine(cfg Config, shop bool) error {
 
 // memory returns a value from /proc/meminfo in megabytes, or 0 if it can't be read.
 func memory(field string) int {
-	file, err := os.Open("/proc/meminfo")
+	text, err := system.ReadProc("meminfo")
 	if err != nil {
 		return 0
 	}
-	defer func() { _ = file.Close() }()
-	for lines := bufio.NewScanner(file); lines.Scan(); {
-		if rest, ok := strings.CutPrefix(lines.Text(), field+":"); ok {
+	for line := range strings.Lines(string(text)) {
+		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kilobytes, _ := strconv.Atoi(strings.TrimSuffix(strings.TrimSpace(rest), " kB"))
 			return kilobytes / 1024
 		}
@@ -99,9 +95,8 @@ func freshFolder(data string) error {
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return &process.UsageError{Err: err}
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(data, &disk); err == nil {
-		if free := disk.Bavail * uint64(disk.Bsize) >> 20; free < diskNeeded {
+	if disk, err := system.DiskOf(data); err == nil {
+		if free := disk.Free >> 20; free < diskNeeded {
 			return fmt.Errorf("data folder %s: the disk has %d MB free, but a drill needs %d MB", data, free, diskNeeded)
 		}
 	}
@@ -115,7 +110,7 @@ func inUse(data string) error {
 		return nil // it contains no estate
 	}
 	defer func() { _ = lock.Close() }()
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := system.TryLock(lock); err != nil {
 		return process.Usagef("data folder %s: another drill uses it: wait until that has ended, or use another folder", data)
 	}
 	return nil
@@ -123,10 +118,5 @@ func inUse(data string) error {
 
 // thisMachine describes this machine for the report.
 func thisMachine(processes int) report.Machine {
-	m := report.Machine{CPUs: runtime.NumCPU(), MemoryMB: memory("MemTotal"), Processes: processes}
-	var name unix.Utsname
-	if err := unix.Uname(&name); err == nil {
-		m.Kernel = unix.ByteSliceToString(name.Sysname[:]) + " " + unix.ByteSliceToString(name.Release[:])
-	}
-	return m
+	return report.Machine{CPUs: runtime.NumCPU(), MemoryMB: memory("MemTotal"), Processes: processes, Kernel: system.Kernel()}
 }

@@ -2,12 +2,12 @@ package drill
 
 import (
 	"context"
-	"syscall"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // The planted faults are real faults that the drill does not record, to show that its verdict finds them.
@@ -16,9 +16,9 @@ import (
 func (d *Drill) stumble(ctx context.Context, over func() bool) error {
 	for !over() {
 		for _, name := range d.site.Supervisor().Names(dev.RoleRelay) {
-			d.site.Supervisor().Signal(name, syscall.SIGSTOP)
+			d.site.Supervisor().Signal(name, system.SIGSTOP)
 			err := pause(ctx, 400*time.Millisecond)
-			d.site.Supervisor().Signal(name, syscall.SIGCONT)
+			d.site.Supervisor().Signal(name, system.SIGCONT)
 			if err == nil {
 				err = pause(ctx, 400*time.Millisecond)
 			}
@@ -68,13 +68,13 @@ func (d *Drill) plantSlowElection(leader string) (undo func()) {
 	servers := d.running(dev.RoleServer)
 	for _, name := range servers {
 		if name != leader && len(servers)-1-len(paused) > len(d.site.Estate().Places())/2 {
-			d.site.Supervisor().Signal(name, syscall.SIGSTOP)
+			d.site.Supervisor().Signal(name, system.SIGSTOP)
 			paused = append(paused, name)
 		}
 	}
 	later := time.AfterFunc(d.cfg.Bounds.Write+time.Second, func() {
 		for _, name := range paused {
-			d.site.Supervisor().Signal(name, syscall.SIGCONT)
+			d.site.Supervisor().Signal(name, system.SIGCONT)
 		}
 	})
 	return func() { later.Stop(); later.Reset(0) }
@@ -87,7 +87,7 @@ func (d *Drill) plantBeforeComparison(ctx context.Context) error {
 		return d.client.ServicePolicies().Delete(ctx, writerName(0), metav1.DeleteOptions{})
 	case PlantUnequal:
 		relays := d.site.Supervisor().Names(dev.RoleRelay)
-		d.site.Supervisor().Signal(relays[len(relays)-1], syscall.SIGSTOP)
+		d.site.Supervisor().Signal(relays[len(relays)-1], system.SIGSTOP)
 		return d.toggle(ctx, d.fullPlaces()[:1], times(1))
 	}
 	return nil

@@ -49,7 +49,7 @@ func (c Config) shop() (shop *dev.ShopConfig, leftOut string, err error) {
 	}
 	envoy, envoyErr := findEnvoy()
 	python, pythonErr := findPython()
-	if err := errors.Join(envoyErr, pythonErr); err != nil {
+	if err := errors.Join(envoyErr, pythonErr, dev.CheckShopAddresses()); err != nil {
 		missing := strings.ReplaceAll(err.Error(), "\n", "; ")
 		switch {
 		case mode == GatewaysOn:

@@ -9,13 +9,13 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"syscall"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/guard"
 )
 
@@ -58,10 +58,10 @@ func (d *Drill) failGuards(ctx context.Context) error {
 		return err
 	}
 
-	resume := func() { supervisor.Signal(shop.Standby.Sidecar, syscall.SIGCONT) }
+	resume := func() { supervisor.Signal(shop.Standby.Sidecar, system.SIGCONT) }
 	defer resume()
 	err := d.moveSlowWriters(ctx, "guard-hangs", shop.Standby, shop.Home, func() {
-		supervisor.Signal(shop.Standby.Sidecar, syscall.SIGSTOP)
+		supervisor.Signal(shop.Standby.Sidecar, system.SIGSTOP)
 		d.recorder.mark(report.MarkKill, shop.Standby.Center, shop.Standby.Sidecar+" paused")
 	})
 	if err = errors.Join(err, d.expectOnlyReads(ctx, shop.Standby, "hangs")); err != nil {

@@ -2,12 +2,12 @@ package drill
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 	"time"
 
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // The limits of writes a second for each shard. With the lower limit, the time without writes is known to half a second. More than
@@ -44,7 +44,7 @@ func idleCores() float64 {
 
 // processorTime returns the time of all cores since the start, in ticks: idle, and in total.
 func processorTime() (idle, all uint64, err error) {
-	data, err := os.ReadFile("/proc/stat")
+	data, err := system.ReadProc("stat")
 	if err != nil {
 		return 0, 0, err
 	}

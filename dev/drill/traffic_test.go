@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 func TestTrafficFollowsTheIdleCoresWithinBounds(t *testing.T) {
@@ -33,7 +34,7 @@ func TestIdleCoresAreNoMoreThanThereAre(t *testing.T) {
 	if got := idleCores(); got < 0 || got > float64(runtime.NumCPU()) {
 		t.Errorf("%g of %d cores are idle", got, runtime.NumCPU())
 	}
-	if _, all, err := processorTime(); err != nil || all == 0 {
+	if _, all, err := processorTime(); system.Linux && (err != nil || all == 0) {
 		t.Errorf("processor time: %d ticks, %v", all, err)
 	}
 }

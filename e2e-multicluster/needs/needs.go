@@ -1,7 +1,5 @@
 //go:build linux
 
-// Package needs says what the tests of real processes need of a machine, before they make anything. Where that is not there
-// they are skipped. In CI a missing tool is a failure.
 package needs
 
 import (
@@ -23,21 +21,6 @@ const room = 2 << 30
 // Run runs tests where the machine has everything and also is nil, and returns the exit status of their process.
 func Run(tests func() int, also ...error) int {
 	return Unless(Denied(), errors.Join(append([]error{Missing()}, also...)...), tests)
-}
-
-// Unless runs tests if both errors are nil, and returns the exit status of their process. Denied is what the kernel refuses to
-// this process, missing what can be installed.
-func Unless(denied, missing error, tests func() int) int {
-	switch {
-	case denied == nil && missing == nil:
-		return tests()
-	case missing != nil && suite.CI():
-		fmt.Fprintf(os.Stderr, "FAIL: the tests of real processes cannot run here:\n%v\n", missing)
-		return 1
-	default:
-		fmt.Fprintf(os.Stderr, "\n*** SKIPPED: the tests of real processes cannot run here:\n%v\n\n", errors.Join(denied, missing))
-		return 0
-	}
 }
 
 // Missing says what can be installed or given, and is not there.

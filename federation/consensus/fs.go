@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // FS is all that a node needs of a file system: the interface of raft-wal, and a lock on the data folder. A
@@ -39,7 +41,7 @@ func (osFS) Claim(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := system.TryLock(f); err != nil {
 		f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			return nil, fmt.Errorf("another process uses it (%s is locked)", filepath.Join(dir, lockFile))
@@ -49,18 +51,10 @@ func (osFS) Claim(dir string) (io.Closer, error) {
 	// If the creation of a file was interrupted, the file may exist and still not survive a power cut. raft-wal
 	// syncs the folder only after it created a file itself, not when it finds one.
 	for _, d := range []string{dir, filepath.Dir(dir)} {
-		if err := syncDir(d); err != nil {
+		if err := system.SyncDirectory(d); err != nil {
 			f.Close()
 			return nil, err
 		}
 	}
 	return f, nil
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -10,6 +10,7 @@ import (
 	"pentad.dev/pentad/federation/backup"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -100,12 +101,12 @@ func (r *Recovery) Recover() (Recovered, error) {
 		return out, err
 	}
 	r.steps("exchange")
-	if err := exchange(fresh, filepath.Join(dir, raftFolder)); err != nil {
+	if err := system.Exchange(fresh, filepath.Join(dir, raftFolder)); err != nil {
 		return out, fmt.Errorf("swap %s and %s: %w: the old log is still in place; restore %s into a data folder on another file system "+
 			"instead", fresh, raftFolder, err, out.Backup)
 	}
 	r.steps("sync")
-	if err := syncFolder(dir); err != nil {
+	if err := system.SyncDirectory(dir); err != nil {
 		return out, err
 	}
 	r.steps("put the old log aside")
@@ -113,7 +114,7 @@ func (r *Recovery) Recover() (Recovered, error) {
 		return out, err
 	}
 	r.steps("sync again")
-	return out, syncFolder(dir)
+	return out, system.SyncDirectory(dir)
 }
 
 // backUp writes a backup of the previous state.
@@ -134,12 +135,4 @@ func vacant(path string) string {
 		}
 		free = fmt.Sprintf("%s-%d", path, n)
 	}
-}
-
-func syncFolder(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/beat"
 )
@@ -129,6 +130,10 @@ func (c *Cut) Run(ctx context.Context, log *slog.Logger) error {
 // watch watches the folder of the file, because the file is replaced and not written in place. It also returns the interval at
 // which the file must be checked without an event.
 func (c *Cut) watch(log *slog.Logger) (events <-chan fsnotify.Event, every time.Duration, stop func()) {
+	if !system.Linux { // kqueue can lose track of a file that is replaced: https://github.com/fsnotify/fsnotify/issues/717
+		return nil, pollEvery, func() {}
+	}
+
 	notify, err := fsnotify.NewWatcher()
 	if err == nil {
 		if err = notify.Add(filepath.Dir(c.path)); err == nil {

@@ -1,11 +1,12 @@
-//go:build unix
-
 // Package port reserves TCP ports of 127.0.0.1 for listeners that open later, or that close and open again.
 //
 // A reservation is a bound socket that never listens, so connections are refused while there is no listener. The socket is bound without
 // SO_REUSEADDR, which fails if any other socket has the port. So the kernel gives a port to only one Pool, also across processes. The
 // option is set after the bind. That admits a listener that asks for the port by its number and has the option too, as those of Go, Envoy
 // and databases do. See socket(7).
+//
+// Only Linux admits such a listener: macOS wants SO_REUSEPORT on both sockets (in_pcbbind in XNU). So a portable reservation only checks
+// that the TCP port is free, and holds a UDP port as its marker. That keeps other Pools away, but not other programs.
 package port
 
 import (
@@ -13,10 +14,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 const (
@@ -24,6 +26,9 @@ const (
 	last  = 60_000
 	// fewest is the smallest useful size of the range below the ephemeral ports. If that range is smaller, other ports are used as well.
 	fewest = 2_000
+	// markerOffset is the distance from a port to its marker. The same number won't do, because a DNS server needs it for UDP too.
+	// Ports and markers both stay below 32768, and so below the usual ephemeral ports.
+	markerOffset = 11_000
 )
 
 var host = netip.AddrFrom4([4]byte{127, 0, 0, 1})
@@ -35,7 +40,7 @@ func Address(number int) string { return netip.AddrPortFrom(host, uint16(number)
 type Pool struct {
 	// from and to are the range of Next, and next is the port that it tries first.
 	from, to, next int
-	sockets        []int
+	releases       []func()
 }
 
 // Next reserves a port that no socket on this machine uses.
@@ -45,7 +50,7 @@ type Pool struct {
 // while their owner is stopped.
 func (p *Pool) Next() (int, error) {
 	if p.to == 0 {
-		p.from, p.to = belowEphemeral("/proc/sys/net/ipv4/ip_local_port_range")
+		p.from, p.to = belowEphemeral()
 		p.next = p.from + rand.IntN(p.to-p.from)
 	}
 	for range p.to - p.from {
@@ -66,44 +71,37 @@ func (p *Pool) Keep(number int) error { return p.reserve(number, true) }
 
 // Close ends all reservations.
 func (p *Pool) Close() {
-	for _, socket := range p.sockets {
-		_ = syscall.Close(socket)
+	for _, release := range p.releases {
+		release()
 	}
-	p.sockets = nil
+	p.releases = nil
 }
 
 // reserve binds a socket. With shared, other sockets that don't listen may have the port already.
 func (p *Pool) reserve(number int, shared bool) error {
-	syscall.ForkLock.RLock() // so that no child inherits the socket
-	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	if err == nil {
-		syscall.CloseOnExec(socket)
+	release, err := bind(syscall.SOCK_STREAM, number, shared)
+	if err == nil && !system.Linux {
+		release()
+		release, err = bind(syscall.SOCK_DGRAM, number+markerOffset, false)
+		if err != nil && shared {
+			return nil // as on Linux, another reservation doesn't take a stored port away
+		}
 	}
-	syscall.ForkLock.RUnlock()
 	if err != nil {
 		return fmt.Errorf("reserve %s: %w", Address(number), err)
 	}
-	share := func() error { return syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) }
-	if shared {
-		err = share()
-	}
-	if err == nil {
-		err = syscall.Bind(socket, &syscall.SockaddrInet4{Addr: host.As4(), Port: number})
-	}
-	if err == nil {
-		err = share()
-	}
-	if err != nil {
-		_ = syscall.Close(socket)
-		return fmt.Errorf("reserve %s: %w", Address(number), err)
-	}
-	p.sockets = append(p.sockets, socket)
+
+	p.releases = append(p.releases, release)
 	return nil
 }
 
 // belowEphemeral returns the range below the kernel's ephemeral ports, if that is large enough. The range ends before to.
-func belowEphemeral(file string) (from, to int) {
-	data, _ := os.ReadFile(file) // only Linux has the file
+func belowEphemeral() (from, to int) {
+	if !system.Linux {
+		return first, first + markerOffset
+	}
+
+	data, _ := system.ReadProc("sys/net/ipv4/ip_local_port_range")
 	if fields := strings.Fields(string(data)); len(fields) == 2 {
 		if low, err := strconv.Atoi(fields[0]); err == nil && low >= first+fewest {
 			return first, low

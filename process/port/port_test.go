@@ -1,4 +1,4 @@
-//go:build linux
+//go:build unix
 
 package port
 
@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 func next(t *testing.T, p *Pool) int {
@@ -82,5 +84,24 @@ func TestKeepIgnoresOldConnectionsButNotAListener(t *testing.T) {
 	listener.Close()
 	if err := p.Keep(number); err != nil {
 		t.Errorf("with an old connection: %v", err)
+	}
+}
+
+func TestAReservedPortIsFreeForUDP(t *testing.T) {
+	conn, err := net.ListenPacket("udp", Address(next(t, &Pool{})))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close()
+}
+
+// On macOS, any TCP socket at the port would keep the listener out.
+func TestOnlyLinuxHoldsTheTCPPortItself(t *testing.T) {
+	release, err := bind(syscall.SOCK_STREAM, next(t, &Pool{}), false)
+	if err == nil {
+		release()
+	}
+	if got := errors.Is(err, syscall.EADDRINUSE); got != system.Linux {
+		t.Errorf("an exclusive bind: got %v, and system.Linux is %t", err, system.Linux)
 	}
 }

@@ -3,11 +3,11 @@ package keeper
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -55,7 +55,7 @@ func (c *Config) Validate() error {
 		label("store", c.Store), label("center", c.Center), label("agent.cluster", c.Agent.Cluster),
 		process.Address("listen.grpc", c.Listen.GRPC), c.Certificates.Validate("certificates"),
 	}
-	if !filepath.IsAbs(c.DataDir) {
+	if !system.IsAbs(c.DataDir) {
 		errs = append(errs, fmt.Errorf("dataDir: %q must be an absolute path, such as /var/lib/pentad-keeper", c.DataDir))
 	}
 	if c.User == "root" {

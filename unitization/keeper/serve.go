@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
@@ -25,6 +25,10 @@ const trialLimit = 5 * time.Second
 //
 // Serve returns when ctx has ended and the database has stopped, or when the first keeper can't start.
 func Serve(ctx context.Context, path string, command []string, log *slog.Logger) error {
+	if err := system.NeedLinux("the keeper"); err != nil {
+		return &process.UsageError{Err: err}
+	}
+
 	if parent := fuse.Connect(); parent != nil {
 		if err := serveUnder(ctx, parent, path, command, log); err != nil {
 			parent.Fail(process.ExplainAccess(err)) // the fuse gets only the text
@@ -42,14 +46,7 @@ func Serve(ctx context.Context, path string, command []string, log *slog.Logger)
 	if err := config.BecomeUser(); err != nil {
 		return err
 	}
-	if runtime.GOOS == "linux" {
-		return fuse.Supervise(ctx, path, text, log.With("store", config.Store, "center", config.Center))
-	}
-	k, err := New(config, command, log)
-	if err != nil {
-		return err
-	}
-	return k.Run(ctx)
+	return fuse.Supervise(ctx, path, text, log.With("store", config.Store, "center", config.Center))
 }
 
 // serveUnder runs a keeper that is the child of a fuse.

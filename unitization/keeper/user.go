@@ -6,8 +6,8 @@ import (
 	"os"
 	"os/user"
 	"strconv"
-	"syscall"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -61,11 +61,7 @@ func become(account *user.User) error {
 		}
 		ids = append(ids, id)
 	}
-	// Only root may change groups, so the user changes last.
-	if err := errors.Join(syscall.Setgroups(ids[2:]), syscall.Setgid(ids[1])); err != nil {
-		return err
-	}
-	if err := syscall.Setuid(ids[0]); err != nil {
+	if err := system.Become(system.User{UID: ids[0], GID: ids[1]}, ids[2:]...); err != nil {
 		return err
 	}
 	return errors.Join(os.Setenv("HOME", account.HomeDir), os.Setenv("USER", account.Username), os.Setenv("LOGNAME", account.Username))

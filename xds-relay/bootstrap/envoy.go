@@ -234,7 +234,7 @@ func keyPair(certificate, key string) tree {
 }
 
 func (c EnvoyConfig) secretFile(name string) string {
-	return watched(filepath.Join(c.Secrets, name+".json"))
+	return watched(filepath.ToSlash(filepath.Join(c.Secrets, name+".json")))
 }
 
 // watched returns a path in a form that Envoy can watch for changes: it must contain a slash.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 )
@@ -86,7 +87,7 @@ func CheckFile(path string) error {
 }
 
 func (s *settings) read(path string) (string, error) {
-	if !filepath.IsAbs(path) {
+	if !system.IsAbs(path) {
 		path = filepath.Join(s.dir, path)
 	}
 	return outbound.ReadText(path)

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"golang.org/x/sys/unix"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // Files in a member's directory.
@@ -68,7 +68,7 @@ func openFiles(dir string) (_ *files, entries []entry, token uint64, cut int64, 
 	if f.log, err = os.OpenFile(filepath.Join(dir, logFile), os.O_RDWR|os.O_CREATE, 0o644); err != nil {
 		return nil, nil, 0, 0, err
 	}
-	if err := unix.Flock(int(f.log.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := system.TryLock(f.log); err != nil {
 		return nil, nil, 0, 0, fmt.Errorf("dir: %s: another process uses it: %w", dir, err)
 	}
 	if err := f.openToken(token); err != nil {
@@ -198,7 +198,7 @@ func (f *files) syncData(file *os.File) error {
 	if f.noSync {
 		return nil
 	}
-	return unix.Fdatasync(int(file.Fd()))
+	return system.SyncData(file)
 }
 
 func (f *files) keep(token uint64) error {

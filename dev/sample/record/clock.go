@@ -3,20 +3,14 @@ package record
 import (
 	"time"
 
-	"golang.org/x/sys/unix"
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
-// Time is CLOCK_BOOTTIME in nanoseconds. It is the same for all processes of a machine, monotonic, and continues during suspend.
+// Time is the time since boot in nanoseconds. It is the same for all processes of a machine, monotonic, and continues during suspend.
 type Time int64
 
 // Now reads the clock.
-func Now() Time {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		panic("CLOCK_BOOTTIME can't be read: " + err.Error()) // Linux has it since 2.6.39
-	}
-	return Time(ts.Nano())
-}
+func Now() Time { return Time(system.SinceBoot()) }
 
 // Add returns t plus d.
 func (t Time) Add(d time.Duration) Time { return t + Time(d) }

@@ -1,5 +1,3 @@
-//go:build linux
-
 // Package providers starts Kubernetes clusters for a test, with the driver that the variable PENTAD_E2E_PROVIDER names: processes,
 // which is the default, or kind.
 package providers
@@ -15,7 +13,6 @@ import (
 
 	"pentad.dev/pentad/e2e-multicluster/kube"
 	"pentad.dev/pentad/e2e-multicluster/kube/kind"
-	"pentad.dev/pentad/e2e-multicluster/kube/processes"
 )
 
 const (
@@ -32,7 +29,7 @@ const patience = 5 * time.Minute
 func Run(m *testing.M) int {
 	switch driver := os.Getenv(variable); driver {
 	case "", byProcesses:
-		return processes.Run(m.Run)
+		return runProcesses(m.Run)
 	case byKind:
 		return kind.Run(m.Run)
 	default:
@@ -51,7 +48,7 @@ func New(t testing.TB) kube.Provider {
 	var p kube.Provider
 	if os.Getenv(variable) == byKind {
 		p = kind.New(kind.Config{Dir: dir})
-	} else if p, err = processes.New(processes.Config{Dir: dir}); err != nil {
+	} else if p, err = newProcesses(dir); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -57,8 +57,7 @@ type Disk struct {
 }
 
 const (
-	maxSyncs   = 20
-	tmpfsMagic = 0x01021994 // statfs(2)
+	maxSyncs = 20
 )
 
 // MeasureDisk syncs a small file in a directory for at most a second, and removes it. If the disk hangs, MeasureDisk returns after Patience
@@ -79,11 +78,11 @@ func MeasureDisk(directory string) Disk {
 }
 
 func (d *Disk) measure() error {
-	var stat syscall.Statfs_t
-	if err := syscall.Statfs(d.Directory, &stat); err != nil {
+	disk, err := system.DiskOf(d.Directory)
+	if err != nil {
 		return err
 	}
-	d.Free, d.InMemory = uint64(stat.Bavail)*uint64(stat.Bsize), stat.Type == tmpfsMagic
+	d.Free, d.InMemory = disk.Free, disk.InMemory
 	file, err := os.CreateTemp(d.Directory, ".pentad-doctor-")
 	if err != nil {
 		return err

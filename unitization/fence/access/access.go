@@ -6,8 +6,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"path/filepath"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/outbound"
 )
 
@@ -30,7 +30,7 @@ type Login struct {
 func (l Login) Problems(prefix string) (errs []error) {
 	refuse := func(format string, args ...any) { errs = append(errs, errors.New(prefix+fmt.Sprintf(format, args...))) }
 	for _, f := range [][2]string{{"passwordFile", l.PasswordFile}, {"caFile", l.CAFile}, {"certFile", l.CertFile}, {"keyFile", l.KeyFile}} {
-		if f[1] != "" && !filepath.IsAbs(f[1]) {
+		if f[1] != "" && !system.IsAbs(f[1]) {
 			refuse("%s: %q must be an absolute path", f[0], f[1])
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/outbound"
 )
@@ -63,7 +64,7 @@ func (c Config) Validate() error {
 }
 
 func absolute(field, path, example string) error {
-	if !filepath.IsAbs(path) {
+	if !system.IsAbs(path) {
 		return fmt.Errorf("%s: %q must be an absolute path, such as %s", field, path, example)
 	}
 	return nil

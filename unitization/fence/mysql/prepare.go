@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -136,12 +135,12 @@ func (d *Driver) checkUnused() error {
 		return nil // checkFolder explains this
 	}
 	defer control.Close()
-	lock := syscall.Flock_t{Type: syscall.F_WRLCK, Whence: io.SeekStart}
-	if syscall.FcntlFlock(control.Fd(), syscall.F_GETLK, &lock) != nil || lock.Type == syscall.F_UNLCK {
+	pid, locked := system.RecordLockHolder(control)
+	if !locked {
 		return nil
 	}
 	return fmt.Errorf("dataDir: %q is in use by process %d: stop and disable the service that starts MariaDB without the keeper, "+
-		"or give each member its own folder", d.config.DataDir, lock.Pid)
+		"or give each member its own folder", d.config.DataDir, pid)
 }
 
 func (d *Driver) releaseReserve() { family.ReleaseReserve(d.config.DataDir) }

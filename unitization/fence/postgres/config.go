@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/outbound"
 )
 
@@ -68,7 +69,7 @@ func (c Config) Validate() error {
 		{"dataDir", c.DataDir, maxFolder}, {"binDir", c.BinDir, maxFolder}, {"passwordFile", c.PasswordFile, maxFolder},
 		{"tls.caFile", c.TLS.CAFile, maxPath}, {"tls.certFile", c.TLS.CertFile, maxPath}, {"tls.keyFile", c.TLS.KeyFile, maxPath},
 	} {
-		if f.value != "" && (!filepath.IsAbs(f.value) || !plain(f.value, f.limit)) {
+		if f.value != "" && (!system.IsAbs(f.value) || !plain(f.value, f.limit)) {
 			refuse("%s: %q must be an absolute path of at most %d bytes, without control characters", f.name, f.value, f.limit)
 		}
 	}

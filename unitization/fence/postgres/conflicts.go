@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -57,7 +58,7 @@ func (d *Driver) unblock(ctx context.Context, step fence.Step) error {
 	// A lower max_standby_streaming_delay would not help: the startup process doesn't reload its settings while it waits for a session.
 	for _, pid := range r.Blockers {
 		// SIGTERM is what pg_terminate_backend sends. It needs no grant, and also ends a superuser's session.
-		if d.data.usedBy(pid) && syscall.Kill(pid, syscall.SIGTERM) == nil {
+		if d.data.usedBy(pid) && system.Kill(pid, syscall.SIGTERM) == nil {
 			d.site.Log.Warn("the driver has ended a session that held up replay", "pid", pid, "wait", r.Event)
 		}
 	}

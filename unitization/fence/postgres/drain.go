@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -68,7 +69,7 @@ func (d *Driver) endSessions(ctx context.Context, conn *pgx.Conn) error {
 		return errors.New("the server's processes are not visible in /proc")
 	}
 	// In a smart shutdown, the server works on until its last session ends: https://www.postgresql.org/docs/current/server-shutdown.html.
-	if err := syscall.Kill(lock.pid, syscall.SIGTERM); err != nil {
+	if err := system.Kill(lock.pid, syscall.SIGTERM); err != nil {
 		return err
 	}
 	if err := poll(ctx, func() (bool, error) { now, _ := d.data.lockFile(); return now.stopping, nil }); err != nil {
@@ -89,7 +90,9 @@ func (d *Driver) endSessions(ctx context.Context, conn *pgx.Conn) error {
 		}
 	}
 	ended := func(pid int) bool { return !d.data.usedBy(pid) }
-	sessions = slices.DeleteFunc(sessions, func(pid int) bool { return ended(pid) || errors.Is(syscall.Kill(pid, syscall.SIGTERM), syscall.ESRCH) })
+	sessions = slices.DeleteFunc(sessions, func(pid int) bool {
+		return ended(pid) || errors.Is(system.Kill(pid, syscall.SIGTERM), syscall.ESRCH)
+	})
 	return poll(ctx, func() (bool, error) {
 		sessions = slices.DeleteFunc(sessions, ended)
 		return len(sessions) == 0, nil

@@ -13,8 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -83,9 +82,8 @@ func (f dataFolder) arm() error {
 
 // freeSpace returns the free and the total bytes of the file system that has a path.
 func freeSpace(path string) (free, total uint64, err error) {
-	var stat unix.Statfs_t
-	err = unix.Statfs(path, &stat)
-	return stat.Bavail * uint64(stat.Bsize), stat.Blocks * uint64(stat.Bsize), err
+	space, err := system.DiskOf(path)
+	return space.Free, space.Total, err
 }
 
 // keepReserve creates the reserve if there is ample room. Its bytes are random, so that no file system compresses them.
@@ -251,7 +249,6 @@ func (f dataFolder) set(name, value string) error {
 
 // device returns the file system that has a path, or 0.
 func device(path string) uint64 {
-	var stat unix.Stat_t
-	_ = unix.Stat(path, &stat)
-	return uint64(stat.Dev)
+	id, _, _ := system.FileID(path)
+	return id
 }

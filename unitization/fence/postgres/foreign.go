@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"syscall"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -20,7 +21,7 @@ func (d *Driver) Foreign(ctx context.Context, task fence.Task) (fence.ForeignSer
 		state, err := d.data.control()
 		return fence.ForeignServer{
 			Open: err == nil && state.state == inProduction && lock.ready && lock.address != "",
-			PID:  lock.pid, Halt: func() error { return syscall.Kill(lock.pid, syscall.SIGQUIT) },
+			PID:  lock.pid, Halt: func() error { return system.Kill(lock.pid, syscall.SIGQUIT) },
 		}, true
 	}
 	own, known := task.Own()

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"golang.org/x/sys/unix"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -218,15 +218,15 @@ func (d *Driver) toolsVersion(ctx context.Context) (string, error) {
 
 // identity is the same for two paths that lead to one folder on one machine.
 func (f dataFolder) identity() string {
-	var stat unix.Stat_t
-	if unix.Stat(string(f), &stat) != nil {
+	dev, inode, err := system.FileID(string(f))
+	if err != nil {
 		return ""
 	}
 	machine := process.BootID()
 	if machine == "" {
 		machine, _ = os.Hostname()
 	}
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, machine, stat.Dev, stat.Ino)))[:16]
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, machine, dev, inode)))[:16]
 }
 
 // disks returns the space for the data, and for the WAL if that is on another file system.

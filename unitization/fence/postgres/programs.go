@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 const (
@@ -78,8 +80,8 @@ func run(cmd *exec.Cmd, lock *os.File, stdout, stderr func(line string)) error {
 			stderr(line)
 		}
 	}}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.SysProcAttr = system.InGroup(0)
+	cmd.Cancel = func() error { return system.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 5 * time.Second
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", filepath.Base(cmd.Path), describe(err, complaints))

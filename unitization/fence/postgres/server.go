@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -229,7 +230,7 @@ func (d *Driver) detach(ctx context.Context, step fence.Step) error {
 			return false, d.shut(ctx, step)
 		// The startup process ends the receiver only when it next waits for streamed WAL. It may never end one that idles at the end of a timeline.
 		case receiver != 0 && time.Since(began) > 3*retryInterval && d.data.usedBy(receiver):
-			_ = syscall.Kill(receiver, syscall.SIGTERM) // it may have ended
+			_ = system.Kill(receiver, syscall.SIGTERM) // it may have ended
 			return false, d.unblock(ctx, step)
 		// Without a source, the startup process rests in this event. Version 17 changed the case of some names.
 		case receiver != 0 || paused || !strings.EqualFold(event, "RecoveryRetrieveRetryInterval"):

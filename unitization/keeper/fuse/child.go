@@ -45,7 +45,7 @@ func takeListeners() (sockets []*os.File, env []string) {
 	// The keeper refuses a number that doesn't fit the names.
 	if n, err := strconv.Atoi(os.Getenv("LISTEN_FDS")); err == nil && n == strings.Count(os.Getenv("LISTEN_FDNAMES"), ":")+1 {
 		for fd := firstFD; fd < firstFD+n; fd++ {
-			syscall.CloseOnExec(fd)
+			closeOnExec(fd)
 			sockets = append(sockets, os.NewFile(uintptr(fd), "listener"))
 		}
 	}

@@ -65,3 +65,7 @@ func hasCapabilities(path string) bool {
 	size, err := unix.Getxattr(path, "security.capability", nil)
 	return err == nil && size > 0
 }
+
+func closeOnExec(fd int) { syscall.CloseOnExec(fd) }
+
+func sessionOf(pid int) (int, error) { return unix.Getsid(pid) }

@@ -25,3 +25,8 @@ func openProgram(string) (*os.File, error)                 { return nil, support
 func childAttributes(bool) *syscall.SysProcAttr            { return nil }
 func serverAttributes(syscall.Signal) *syscall.SysProcAttr { return nil }
 func hasCapabilities(string) bool                          { return false }
+func closeOnExec(int)                                      {}
+func sessionOf(int) (int, error)                           { return 0, supported() }
+
+// Init returns at once, because only a Linux container runs the fuse as process 1.
+func Init() {}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -37,7 +38,7 @@ func lockFile(path string) (*os.File, error) {
 
 // lock locks a file without waiting. If it fails, it closes the file.
 func lock(file *os.File) error {
-	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err := system.TryLock(file)
 	if err == nil {
 		return nil
 	}
@@ -51,7 +52,7 @@ func lock(file *os.File) error {
 // unlock releases a lock and closes its file, which may be nil. Close alone would leave the lock with a child that is between fork and exec.
 func unlock(file *os.File) {
 	if file != nil {
-		_ = syscall.Flock(int(file.Fd()), syscall.LOCK_UN)
+		_ = system.Unlock(file)
 		_ = file.Close()
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"syscall"
 
 	"pentad.dev/pentad/process/planted"
 )
@@ -56,7 +55,7 @@ func serve() error {
 	// The kernel sends the halt signal when the thread that started the server ends. This thread ends only with the process.
 	runtime.LockOSThread()
 	for _, fd := range []int{requestsFD, answersFD, lockFD} {
-		syscall.CloseOnExec(fd)
+		closeOnExec(fd)
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte(processName), 0)
 	timer, err := newTimer()

@@ -55,7 +55,7 @@ func Connect() *Parent {
 	}
 	_ = os.Unsetenv(pipesVariable)
 	for i := range 3 {
-		syscall.CloseOnExec(fd + i)
+		closeOnExec(fd + i)
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte("pentad-keeper"), 0)
 	return newParent(os.NewFile(uintptr(fd), "calls"), os.NewFile(uintptr(fd+1), "replies"))

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // This file reads /proc, as proc(5) describes it. A process may end at any time, so a file that can't be read counts as empty.
@@ -98,7 +96,7 @@ func listens(pid int) bool {
 
 // inSession reports whether a process belongs to a session, and has not ended.
 func inSession(pid, session int) bool {
-	id, err := unix.Getsid(pid)
+	id, err := sessionOf(pid)
 	return err == nil && id == session && !strings.HasPrefix(status(pid)["State"], "Z")
 }
 

@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -90,7 +91,7 @@ func (f *File) Lock(ctx context.Context) (_ *Lock, err error) {
 		}
 	}()
 	for {
-		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err := system.TryLock(file)
 		if err == nil {
 			break
 		}

@@ -23,6 +23,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
@@ -92,6 +93,10 @@ type machine struct {
 }
 
 func readMachine(path, kind string) (*machine, error) {
+	if err := system.NeedUnix("pentad doctor machine"); err != nil {
+		return nil, err
+	}
+
 	kind, err := config.Check(path, kind, true)
 	if err != nil {
 		return nil, err
@@ -238,8 +243,7 @@ func bind(address string, alsoUDP bool) error {
 		if info, err := os.Lstat(address); err == nil && info.Mode().Type() != fs.ModeSocket {
 			return syscall.EADDRINUSE
 		}
-		const writeAndSearch = 3
-		return syscall.Access(filepath.Dir(address), writeAndSearch)
+		return system.CheckWritable(filepath.Dir(address))
 	}
 	if alsoUDP {
 		conn, err := net.ListenPacket("udp", address)

@@ -1,7 +1,6 @@
 package login
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -93,12 +92,23 @@ func withBrowser(ctx context.Context, c *signon.Client, address string, out io.W
 
 // openBrowser ignores failures, because the user has the link.
 func openBrowser(link string) {
-	opener := "xdg-open"
-	if runtime.GOOS == "darwin" {
-		opener = "open"
-	}
-	if browser := exec.Command(cmp.Or(os.Getenv("BROWSER"), opener), link); browser.Start() == nil {
+	command := browserCommand(runtime.GOOS, os.Getenv("BROWSER"), link)
+	if browser := exec.Command(command[0], command[1:]...); browser.Start() == nil {
 		_ = browser.Process.Release()
+	}
+}
+
+// browserCommand returns the command that opens a link in the chosen browser, or else in the system's default one.
+func browserCommand(goos, chosen, link string) []string {
+	switch {
+	case chosen != "":
+		return []string{chosen, link}
+	case goos == "darwin":
+		return []string{"open", link}
+	case goos == "windows":
+		return []string{"rundll32", "url.dll,FileProtocolHandler", link} // cmd /c start would split the link at each &
+	default:
+		return []string{"xdg-open", link}
 	}
 }
 

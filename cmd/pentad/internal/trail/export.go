@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +15,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/internal/foundation/audit/disk"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/presentation/audit/remote"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
@@ -40,7 +40,7 @@ func newExport() *cobra.Command {
 				return err
 			})
 		}
-		file, err := os.OpenFile(*path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+		file, err := os.OpenFile(*path, os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o600) // Windows needs read access for the lock
 		if err != nil {
 			return process.Usagef("--file: %w", err)
 		}
@@ -55,7 +55,7 @@ func newExport() *cobra.Command {
 
 // resume locks an export, removes an unfinished line, and returns the last record.
 func resume(file *os.File) (audit.Record, error) {
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := system.TryLock(file); err != nil {
 		return audit.Record{}, fmt.Errorf("another export may be writing it: %w", err)
 	}
 	info, err := file.Stat()
@@ -68,7 +68,7 @@ func resume(file *os.File) (audit.Record, error) {
 	case last.Sequence == 0:
 		err = errors.New("it is not an export: name another file")
 	case size < info.Size():
-		err = file.Truncate(size)
+		err = os.Truncate(file.Name(), size) // Windows can't truncate through a file that is open for appending
 	}
 	return last, err
 }

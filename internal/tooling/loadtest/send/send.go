@@ -14,12 +14,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	vegeta "github.com/tsenart/vegeta/v12/lib"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/tooling/loadtest/report"
 	"pentad.dev/pentad/process/backoff"
 )
@@ -191,7 +191,7 @@ func (d *driver) RoundTrip(*http.Request) (*http.Response, error) {
 	if err == nil {
 		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
 	}
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
+	if system.OutOfSockets(err) {
 		d.fail(fmt.Errorf("%w: %w; raise this machine's limits, or let more commands join", ErrBehind, err))
 	}
 	return &http.Response{StatusCode: http.StatusBadGateway, Status: d.config.describe(err), Body: http.NoBody}, nil

@@ -1,9 +1,9 @@
 package local
 
 import (
-	"errors"
 	"os"
-	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // LeaveRoot makes this process run as the servers' user if it runs as root, as a keeper does. A test that calls the driver in its own
@@ -16,5 +16,5 @@ func LeaveRoot() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
+	return system.Become(system.User{UID: uid, GID: gid})
 }

@@ -14,6 +14,7 @@ import (
 
 	gomysql "github.com/go-sql-driver/mysql"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
 
@@ -34,7 +35,7 @@ func (d *Driver) runServer(ctx context.Context, lock *os.File, signal syscall.Si
 	})...)
 	cmd.Env = append(os.Environ(), "NOTIFY_SOCKET=") // systemd must not take its messages for the keeper's
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, out, time.Minute
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, signal) }
+	cmd.Cancel = func() error { return system.Kill(-cmd.Process.Pid, signal) }
 	if err := cmd.Run(); err != nil {
 		said, _ := os.ReadFile(logFile)
 		_, first, _ := bytes.Cut(said, []byte("[ERROR] "))

@@ -17,8 +17,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/port"
 	"pentad.dev/pentad/unitization/fence/postgres"
 )
@@ -289,7 +289,7 @@ func (t *Template) run(ctx context.Context, input, program string, args ...strin
 	cmd := exec.CommandContext(ctx, filepath.Join(t.bin, program), args...)
 	cmd.Dir, cmd.Stdin, cmd.Env = "/", strings.NewReader(input), []string{"LC_ALL=C", "TZ=UTC"}
 	if os.Geteuid() != t.owner.UID {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(t.owner.UID), Gid: uint32(t.owner.GID)}}
+		cmd.SysProcAttr = system.AsUser(&system.User{UID: t.owner.UID, GID: t.owner.GID})
 	}
 	var problems strings.Builder
 	cmd.Stderr = &problems

@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 // oldest is the oldest major version that the driver supports.
@@ -69,5 +70,5 @@ func BecomeOwner() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(owner.GID), syscall.Setuid(owner.UID), os.Chdir("/"))
+	return errors.Join(system.Become(system.User{UID: owner.UID, GID: owner.GID}), os.Chdir("/"))
 }

@@ -2,14 +2,14 @@ package family
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
 )
 
 const (
@@ -28,9 +28,8 @@ func SameFile(a, b string) bool {
 
 // DiskSpace returns the free and the total bytes of a folder's file system.
 func DiskSpace(folder string) (free, total uint64, _ error) {
-	var disk syscall.Statfs_t
-	err := syscall.Statfs(folder, &disk)
-	return disk.Bavail * uint64(disk.Bsize), disk.Blocks * uint64(disk.Bsize), err
+	disk, err := system.DiskOf(folder)
+	return disk.Free, disk.Total, err
 }
 
 // LogFiles returns the names that an index lists, the oldest first. Relative names begin at the data folder.
@@ -100,11 +99,10 @@ func LockHolder(dataDir string) int {
 		if err != nil {
 			continue
 		}
-		lock := syscall.Flock_t{Type: syscall.F_WRLCK, Whence: io.SeekStart}
-		err = syscall.FcntlFlock(file.Fd(), syscall.F_GETLK, &lock)
+		pid, locked := system.RecordLockHolder(file)
 		_ = file.Close()
-		if err == nil && lock.Type != syscall.F_UNLCK {
-			return int(lock.Pid)
+		if locked {
+			return pid
 		}
 	}
 	return 0

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -14,7 +15,7 @@ import (
 func Command(ctx context.Context, lock *os.File, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.SysProcAttr, cmd.WaitDelay = childAttributes(), 5*time.Second
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.Cancel = func() error { return system.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if lock != nil {
 		cmd.ExtraFiles = []*os.File{lock}
 	}
@@ -24,7 +25,7 @@ func Command(ctx context.Context, lock *os.File, name string, args ...string) *e
 // Foreign does the work of a fence.Lookout. isOpen asks the server at the member's address.
 func Foreign(dataDir string, task fence.Task, isOpen func(fence.Member) (bool, error)) (server fence.ForeignServer, found bool) {
 	if pid := LockHolder(dataDir); pid > 0 {
-		server.PID, server.Halt, found = pid, func() error { return syscall.Kill(pid, syscall.SIGKILL) }, true
+		server.PID, server.Halt, found = pid, func() error { return system.Kill(pid, syscall.SIGKILL) }, true
 	}
 	if own, known := task.Own(); known {
 		if open, err := isOpen(own); err == nil {

@@ -2,7 +2,11 @@
 
 package family
 
-import "syscall"
+import (
+	"syscall"
+
+	"pentad.dev/pentad/internal/foundation/system"
+)
 
 // childAttributes give a program its own process group.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+func childAttributes() *syscall.SysProcAttr { return system.InGroup(0) }
