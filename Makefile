@@ -13,8 +13,13 @@ TESTFLAGS ?= -p 2 -timeout 20m -vet=off
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
 
+# Only make release gives a build the plain version. Any other build also names its commit.
+RELEASE := $(shell tools/version.sh)
+VERSION ?= $(RELEASE)-dev$(addprefix .,$(shell git rev-parse --short=12 HEAD 2>/dev/null))
+STAMP    = -X pentad.dev/pentad/process.version=$(VERSION)
+
 .DEFAULT_GOAL := help
-.PHONY: help build package image demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image release demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated check-api verify verify-changed e2e-tutorials clean check-go
 
 help: ## show this list
@@ -27,15 +32,14 @@ check-go:
 build: check-go ## build .bin/pentad
 	@echo "building $(PENTAD) (the first build fetches modules and takes some minutes)"
 	@mkdir -p $(BIN)
-	@$(GO) build -o $(PENTAD) ./cmd/pentad
+	@$(GO) build -ldflags '$(STAMP)' -o $(PENTAD) ./cmd/pentad
 
-VERSION ?= 0.0.0-dev.$(shell git rev-parse --short=12 HEAD)
-package: check-go ## build an archive and a Debian package for this kind of machine, in .bin/package (VERSION=1.2.3 sets their version)
-	@echo "building a program without C libraries (the first build takes some minutes)"
+PLATFORM = $$($(GO) env GOOS)/$$($(GO) env GOARCH)
+package: check-go ## build an archive, a .deb and an .rpm for this kind of machine, in .bin/package (VERSION=1.2.3 sets their version)
+	@echo "building the program for $(PLATFORM) (the first build for a platform takes some minutes)"
 	@rm -rf $(BIN)/package && mkdir -p $(BIN)/package
-	@$(GO) build -buildvcs=false -ldflags '-s -w -X pentad.dev/pentad/process.version=$(VERSION)' \
-		-o $(BIN)/package/pentad ./cmd/pentad
-	@ops/package/package.sh $(BIN)/package/pentad $(BIN)/package
+	@$(GO) build -buildvcs=false -ldflags '-s -w $(STAMP)' -o $(BIN)/package/pentad ./cmd/pentad
+	@ops/package/package.sh $(BIN)/package/pentad '$(VERSION)' $(PLATFORM) $(BIN)/package
 
 IMAGE  ?= $(or $(PUSH),pentad.dev/pentad:$(VERSION))
 ARCHES ?= $(or $(GOARCH),$(if $(PUSH),amd64 arm64,$(shell $(GO) env GOARCH)))
@@ -44,12 +48,20 @@ image: check-go ## build a container image, as an OCI archive in .bin (IMAGE=nam
 	@$(PACK_IMAGE) -check
 	@for arch in $(ARCHES); do \
 		echo "building the program for linux/$$arch (the first build for a platform takes some minutes)"; \
-		GOOS=linux GOARCH=$$arch $(GO) build -buildvcs=false -ldflags '-s -w -X pentad.dev/pentad/process.version=$(VERSION)' \
-			-o $(BIN)/image/$$arch/pentad ./cmd/pentad || exit; \
+		GOOS=linux GOARCH=$$arch $(GO) build -buildvcs=false -ldflags '-s -w $(STAMP)' -o $(BIN)/image/$$arch/pentad ./cmd/pentad || exit; \
 	done
 	@GOOS=linux ops/package/licences.sh >$(BIN)/image/licences
 	@SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct)} $(PACK_IMAGE) $(ARCHES:%=-program $(BIN)/image/%/pentad) \
 		-licences $(BIN)/image/licences -version '$(VERSION)' -output $(BIN)/pentad-image.tar
+
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
+release: check-go ## build archives, packages, the image, the charts, SBOMs and checksums, in .bin/release (PLATFORMS="linux/amd64": only for those)
+ifeq ($(origin VERSION),file)
+	@[ -z "$$(git status --porcelain)" ] || { echo "make release: commit your changes first, or set VERSION=$(RELEASE)-test for a trial." >&2; exit 1; }
+	@ops/package/release.sh '$(RELEASE)' $(BIN)/release $(PLATFORMS)
+else
+	@ops/package/release.sh '$(VERSION)' $(BIN)/release $(PLATFORMS)
+endif
 
 demo: build ## run a drill: five centers under traffic, a region that dies, and a report with a verdict
 	@$(PENTAD) drill $(DRILLFLAGS)

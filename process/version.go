@@ -2,11 +2,14 @@ package process
 
 import "runtime/debug"
 
-// version is the version of a release. The linker sets it.
+// release is Pentad's version. It is stated only here: the Makefile and the charts get it from tools/version.sh.
+const release = "0.6.0"
+
+// version is the version of this build. The Makefile makes the linker set it.
 var version = ""
 
 // unreleased is the version of a build that is not a release.
-const unreleased = "0.0.0-dev"
+const unreleased = release + "-dev"
 
 // Version returns the semantic version of this build. If it is not a release, the version contains the revision.
 func Version() string {

@@ -21,6 +21,10 @@ apimachinery=k8s.io/apimachinery/pkg
 
 go mod download sigs.k8s.io/mcs-api
 install -m 644 "$(go list -m -f '{{.Dir}}' sigs.k8s.io/mcs-api)"/{LICENSE,config/crd/*.yaml} ops/charts/pentad-member/mcs
+for chart in ops/charts/*/Chart.yaml; do
+	sed -E "s/^(version|appVersion): .*/\1: $(tools/version.sh) # written by make generate/" "$chart" >.bin/Chart.yaml
+	mv .bin/Chart.yaml "$chart"
+done
 
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
 go run ./cmd/pentad reference >docs/reference/cli.md

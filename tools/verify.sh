@@ -93,6 +93,14 @@ kind-applications() { on_kind "Applications on kind" applications; }
 kind-helm() { on_kind "an estate installed by Helm" helm; }
 kind-guides() { on_kind "the package under systemd, and the tutorial with kind" "systemd tutorials"; }
 
+artifacts() {
+	local platforms=${PLATFORMS:-linux/$(go env GOARCH) darwin/arm64 windows/amd64} program
+	for program in rpm zip unzip; do need_program $program $program; done
+	step "building a release" make release VERSION="$(tools/version.sh)" PLATFORMS="$platforms" BIN="$scratch"
+	step "the files of the release" env PENTAD_RELEASE_DIR="$scratch/release" PLATFORMS="$platforms" \
+		go test -tags e2e -count 1 -v -vet=off -run TestRelease ./ops/package
+}
+
 unprivileged() { step "make demo and make test, without root" tools/unprivileged.sh make demo test; }
 
 # benchmarks runs each benchmark once, to see that it works. The figures of so short a run mean nothing.

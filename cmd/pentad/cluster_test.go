@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/identity/join"
+	"pentad.dev/pentad/process"
 )
 
 // secretFile returns a file of a Secret in a manifest, or "".
@@ -150,7 +151,7 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 	demand(t, a.fails(args...), "has an agent that has connected already", "pentad cluster upgrade hz-a-k8s")
 
 	upgrade := a.pentad("cluster", "upgrade", "hz-a-k8s")
-	demand(t, upgrade, "image: registry.example/pentad:0.0.0-dev")
+	demand(t, upgrade, "image: registry.example/pentad:"+process.Version())
 	if strings.Contains(upgrade, "stringData") {
 		t.Error("an upgrade has tokens")
 	}

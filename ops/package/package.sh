@@ -1,50 +1,44 @@
 #!/usr/bin/env bash
-# package.sh PROGRAM FOLDER: an archive and a Debian package with a program that is built already, and all that belongs to it.
-# Equal sources give equal files. It needs git, GNU tar and dpkg-deb. With QUICK=1 it hardly compresses, which saves a test a minute.
+# package.sh PROGRAM VERSION OS/ARCH DIRECTORY packs a program and all that belongs to it into an archive, and for Linux also into
+# a .deb and an .rpm. Equal sources give equal files. With QUICK=1 it hardly compresses the archive, which saves tests some time.
 set -euo pipefail
 umask 022
-program=$(realpath "$1")
-mkdir -p "$2"
-out=$(realpath "$2")
+mkdir -p "$4"
+program=$(realpath "$1") out=$(realpath "$4")
+export VERSION=$2 GOOS=${3%/*} GOARCH=${3#*/}
 cd "$(dirname "$0")/../.."
 
-command -v dpkg-deb >/dev/null || { echo "dpkg-deb is missing: install dpkg, then try again." >&2; exit 1; }
-tar --version | grep -q 'GNU tar' || { echo "GNU tar is missing: install it as tar, then try again." >&2; exit 1; }
-
-read -r _ version _ platform < <("$program" version)
-architecture=${platform#*/}
+[[ $(tar --version) == *'GNU tar'* ]] || { echo "GNU tar is missing: install it as tar, then try again." >&2; exit 1; }
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+level=9
+[ -z "${QUICK:-}" ] || level=1
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-stage=$scratch/files # with the rights that the root folder has
-mkdir "$stage"
-usr=$stage/usr doc=$stage/usr/share/doc/pentad
+name=pentad-$VERSION-$GOOS-$GOARCH
+export FILES=$scratch/$name
+doc=$FILES/share/doc/pentad
 
-install -D -m 755 "$program" "$usr/bin/pentad"
-install -D -m 644 -t "$usr/lib/systemd/system" ops/package/systemd/*.service
-install -D -m 644 -t "$usr/share/pentad" ops/package/{alerts.yaml,dashboard.json}
+install -D -m 755 "$program" "$FILES/bin/pentad$(go env GOEXE)"
+install -D -m 644 -t "$FILES/share/pentad" ops/package/{alerts.yaml,dashboard.json}
+[ "$GOOS" != linux ] || install -D -m 644 -t "$FILES/lib/systemd/system" ops/package/systemd/*.service
 git ls-files docs '*.md' unitization/fence/webhook/doc.go | while read -r file; do install -D -m 644 "$file" "$doc/$file"; done
-
 ops/package/licences.sh >"$doc/copyright"
-find "$stage" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
+find "$FILES" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
 
-level=9 compressor=xz
-[ -z "${QUICK:-}" ] || level=1 compressor=none
+if [ "$GOOS" = windows ]; then
+	archive=$out/$name.zip
+	rm -f "$archive"
+	(cd "$scratch" && find "$name" | LC_ALL=C sort | TZ=UTC zip -q -X "-$level" "$archive" -@)
+else
+	archive=$out/$name.tar.gz
+	tar --sort=name --format=gnu --owner=0 --group=0 --numeric-owner -C "$scratch" -cf - "$name" | gzip -n "-$level" >"$archive"
+fi
+echo "created archive: $archive"
 
-archive=pentad-$version-${platform/\//-}
-tar --sort=name --format=gnu --owner=0 --group=0 --numeric-owner --transform "s,^\.,$archive," -C "$usr" -cf - . |
-	gzip -n "-$level" >"$out/$archive.tar.gz"
-
-# dpkg sorts "~" before the release itself, as "-" is in a semantic version.
-release=${version//-/\~}
-package=pentad_${release}_$architecture.deb
-install -d -m 750 "$stage"/etc/pentad{,/server,/agent,/relay}
-install -D -m 755 -t "$stage/DEBIAN" ops/package/debian/{postinst,prerm}
-install -m 644 -t "$stage/DEBIAN" ops/package/debian/conffiles
-install -D -m 644 ops/package/debian/needrestart.conf "$stage/etc/needrestart/conf.d/pentad.conf"
-sed -e "s/@VERSION@/$release/" -e "s/@ARCHITECTURE@/$architecture/" ops/package/debian/control >"$stage/DEBIAN/control"
-find "$stage" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
-dpkg-deb --root-owner-group "-Z$compressor" --build "$stage" "$out/$package" >/dev/null
-
-printf '%s\n' "$out/$archive.tar.gz" "$out/$package"
+if [ "$GOOS" = linux ]; then
+	nfpm=$(tools/program.sh nfpm)
+	for format in deb rpm; do
+		"$nfpm" package --config ops/package/nfpm.yaml --packager $format --target "$out" | sed '/^using /d'
+	done
+fi

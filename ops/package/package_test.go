@@ -36,7 +36,7 @@ func pack(t *testing.T) string {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho pentad 1.2.3-rc1 go1.26 linux/amd64\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := exec.Command("./package.sh", program, out).CombinedOutput(); err != nil {
+	if said, err := exec.Command("./package.sh", program, "1.2.3-rc1", "linux/amd64", out).CombinedOutput(); err != nil {
 		t.Fatalf("package.sh: %v\n%s", err, said)
 	}
 	return out
@@ -48,7 +48,7 @@ func TestPackages(t *testing.T) {
 	archive, deb := filepath.Join(folder, "pentad-1.2.3-rc1-linux-amd64.tar.gz"), filepath.Join(folder, "pentad_1.2.3~rc1_amd64.deb")
 	archived, installed := t.TempDir(), t.TempDir()
 	for _, command := range [][]string{
-		{"tar", "-xzf", archive, "-C", archived, "--strip-components=1"}, {"dpkg-deb", "-x", deb, installed},
+		{"tar", "-xzf", archive, "-C", archived, "--strip-components=1"}, {"dpkg-deb", "-R", deb, installed},
 	} {
 		if said, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", command, err, said)
@@ -57,7 +57,7 @@ func TestPackages(t *testing.T) {
 
 	t.Run("equal sources give equal packages", func(t *testing.T) {
 		again := pack(t)
-		for _, file := range []string{archive, deb} {
+		for _, file := range []string{archive, deb, filepath.Join(folder, "pentad-1.2.3~rc1-1.x86_64.rpm")} {
 			if sha256.Sum256([]byte(read(t, file))) != sha256.Sum256([]byte(read(t, filepath.Join(again, filepath.Base(file))))) {
 				t.Errorf("%s differs", filepath.Base(file))
 			}
@@ -90,11 +90,14 @@ func TestPackages(t *testing.T) {
 		}
 	})
 	t.Run("an upgrade restarts no database", func(t *testing.T) {
-		if text := read(t, "debian/postinst") + read(t, "debian/prerm"); regexp.MustCompile(`systemctl.*(restart|keeper|\*)`).MatchString(text) {
+		control := installed + "/DEBIAN/"
+		text := read(t, control+"preinst") + read(t, control+"postinst") + read(t, control+"prerm")
+		if regexp.MustCompile(`systemctl.*(restart|keeper|\*)`).MatchString(text) {
 			t.Errorf("the scripts must leave keepers alone:\n%s", text)
 		}
 		for file, want := range map[string]string{
-			"usr/lib/systemd/system/pentad-keeper@.service": "\nExecReload=", strings.TrimSpace(read(t, "debian/conffiles")): "^pentad-keeper",
+			"usr/lib/systemd/system/pentad-keeper@.service": "\nExecReload=",
+			strings.TrimSpace(read(t, control+"conffiles")): "^pentad-keeper",
 		} {
 			if !strings.Contains(read(t, filepath.Join(installed, file)), want) {
 				t.Errorf("%s lacks %q", file, want)
