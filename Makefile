@@ -1,5 +1,5 @@
 # Pentad needs Go, make and git. Nothing else is installed by hand: Go fetches the modules, and the tools are pinned in
-# tools/go.mod.
+# tools/go.mod and tools/program.sh.
 
 GO      ?= go
 BIN     := .bin
@@ -20,7 +20,7 @@ STAMP    = -X pentad.dev/pentad/process.version=$(VERSION)
 
 .DEFAULT_GOAL := help
 .PHONY: help build package image release demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
-	generate check-generated check-api verify verify-changed e2e-tutorials clean check-go
+	generate check-generated check-api vulncheck verify verify-changed e2e-tutorials clean check-go
 
 help: ## show this list
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -225,9 +225,12 @@ soak: build ## run many hours of tests before a release: long explorations, simu
 	@$(MAKE) --no-print-directory e2e-mosn drill-stores
 	@envoy=$$(tools/envoy.sh) && PENTAD_ENVOY=$$envoy $(MAKE) --no-print-directory drill-planted
 
-lint: check-go ## run gofmt, vet and staticcheck, check the import walls, and lint shell, Python and JavaScript
+lint: check-go ## run gofmt, vet and staticcheck, and golangci-lint on new code; check the import walls; lint workflows, shell, Python and JavaScript
 	@tools/lint.sh
 	@tools/lint-scripts.sh
+
+vulncheck: check-go ## look for known vulnerabilities in the code that Pentad calls; asks Go's online database
+	@govulncheck=$$(tools/program.sh govulncheck) && "$$govulncheck" ./...
 
 check-api: check-go ## check that the Go packages for users are compatible with the released ones
 	@tools/check-api.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints shell scripts with shellcheck, Python with ruff, and JavaScript with ESLint. mypy and TypeScript check the types of all source
-# outside testdata. The first run installs them.
+# Lints shell scripts with shellcheck, GitHub workflows with actionlint, Python with ruff, and JavaScript with ESLint. mypy and
+# TypeScript check the types of all source outside testdata. The first run installs them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/need.sh
@@ -34,6 +34,8 @@ javascript='*.js *.mjs *.cjs :!*.min.js'
 source_only=':!*/testdata/* :!tools/eslint.config.cjs'
 
 each '*.sh .ci/run :!*/testdata/*' shellcheck --external-sources --source-path SCRIPTDIR
+actionlint=$(tools/program.sh actionlint)
+each '.github/workflows/*' "$actionlint"
 each '*.py' ruff check --quiet --no-cache --isolated --select E4,E7,E9,F,B
 each "*.py $source_only" python3 -m mypy --strict --cache-dir "$linters/mypy-cache" --no-error-summary
 each "$javascript" eslint --config tools/eslint.config.cjs --max-warnings 0

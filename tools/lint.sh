@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs gofmt, and staticcheck with the analyzers of go vet, and checks the import walls. It needs only Go.
+# Runs gofmt, staticcheck and vet on all code, golangci-lint on new code, and checks the import walls. It needs only Go and git.
 # lint-scripts.sh checks the other languages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -13,9 +13,19 @@ if git grep -n -E '^(<{7}|>{7}) ' >&2; then
 	echo 'these lines are markers of a merge conflict: resolve it' >&2
 	exit 1
 fi
+
+mkdir -p .bin
+tools/new-code.sh >.bin/new-code.patch
+awk -f tools/sleeps.awk .bin/new-code.patch >&2
+
 # One run covers the files of all build tags, except process/planted/off.go, which only has a constant.
 (cd tools && go build -o ../.bin/lint ./lint)
 .bin/lint -tags planted,e2e,mosn,dubbo ./...
+
+# Three of the standard linters have just checked all code, old and new. They are the slow ones, so they don't run a second time.
+golangci=$(tools/program.sh golangci-lint)
+GOGC=400 GOMEMLIMIT=3GiB "$golangci" run --disable govet,staticcheck,unused --new-from-patch .bin/new-code.patch ./...
+
 go test -count=1 -vet=off -run 'Walls|Breach' .
 # This module imports Pentad's packages, so it needs go mod tidy when they get a new dependency.
 go list -C ops/bench/etcd-api -deps . >/dev/null
