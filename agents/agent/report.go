@@ -154,7 +154,8 @@ func (a *Agent) ReportApplication(key string, report []byte) error {
 	return a.reports.commit(feed.Change{Kind: application.KindReport, Key: key, Value: report})
 }
 
-// ReportJSON writes an encoded report about hooks, webhooks or Entries to the feed of reports, as ReportStore does for a store. Relays don't get it.
+// ReportJSON writes an encoded report about hooks, webhooks or Entries to the feed of reports, as ReportStore does for a store.
+// Relays don't get it.
 // Below the level of its kind, the feed doesn't have the record.
 func (a *Agent) ReportJSON(kind, key string, report []byte) error {
 	return a.reports.commit(feed.Change{Kind: kind, Key: key, Value: report})

@@ -69,7 +69,13 @@ func open(connection registry.Connection) (registry.Client, error) {
 	}
 
 	life, closeAll := context.WithCancel(context.Background())
-	c := &client{Connection: connection, names: names, scheme: "http", closeAll: closeAll, servers: remote.NewServers(connection.Spec.Addresses)}
+	c := &client{
+		Connection: connection,
+		names:      names,
+		scheme:     "http",
+		closeAll:   closeAll,
+		servers:    remote.NewServers(connection.Spec.Addresses),
+	}
 	c.transport = &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, remote.ConnectTimeout)

@@ -49,7 +49,8 @@ func TestChecksDecideAboutStateAndWeight(t *testing.T) {
 	} {
 		h, err := decodeHealth(strings.NewReader(answerWith(c.weights, c.checks)), new(registry.Names), "orders", false)
 		must(t, err)
-		if got := fmt.Sprint(h.instances[0].Host, " ", h.instances[0].State, " ", h.instances[0].Weight); got != "10.0.0.1 ENDPOINT_STATE_"+c.want {
+		got := fmt.Sprint(h.instances[0].Host, " ", h.instances[0].State, " ", h.instances[0].Weight)
+		if got != "10.0.0.1 ENDPOINT_STATE_"+c.want {
 			t.Errorf("%s with %s: got %s, want %s", c.weights, c.checks, got, c.want)
 		}
 	}

@@ -45,7 +45,8 @@ type writer struct {
 func (d *Drill) newWriter(i int) (*writer, error) {
 	addresses := d.site.API()
 	first := i % len(addresses)
-	c, err := d.site.Client(writeTimeout+writeRoundTrips*d.cfg.Distance.Longest(), append(addresses[first:len(addresses):len(addresses)], addresses[:first]...)...)
+	timeout := writeTimeout + writeRoundTrips*d.cfg.Distance.Longest()
+	c, err := d.site.Client(timeout, append(addresses[first:len(addresses):len(addresses)], addresses[:first]...)...)
 	return &writer{name: writerName(i), client: c, recorder: d.recorder, pause: d.writePause, quick: &d.quickWrites}, err
 }
 

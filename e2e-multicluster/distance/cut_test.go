@@ -21,11 +21,11 @@ func TestHealthyRegionsKeepTheirPermitsWhenTheLeadersRegionIsCutOff(t *testing.T
 
 		// Permits are renewed at fixed moments of each second, so each cut begins at another one.
 		offset := time.Duration(i) * time.Second / time.Duration(len(leaders))
-		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second + offset)))
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second + offset))) // the moment of the cut
 
 		since := record.Now()
 		e.shape(netns.Link{Loss: 1}, leader)
-		time.Sleep(8 * time.Second)
+		time.Sleep(8 * time.Second) // the cut outlasts an election and a permit
 
 		healthy := slices.DeleteFunc(slices.Clone(regions), func(region string) bool { return region == leader })
 		t.Logf("%s is cut off; the shortest permit at a write had %s left", leader, e.leastPermit(since, healthy))

@@ -265,7 +265,7 @@ func (e *estate) must(err error) {
 // eventually repeats a check until it succeeds, and returns how long that took.
 func (e *estate) eventually(what string, within time.Duration, check func() error) time.Duration {
 	e.Helper()
-	for began := time.Now(); ; time.Sleep(250 * time.Millisecond) {
+	for began := time.Now(); ; time.Sleep(250 * time.Millisecond) { // the polling interval
 		err := check()
 		if err == nil {
 			return time.Since(began).Round(time.Millisecond)

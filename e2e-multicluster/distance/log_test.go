@@ -43,7 +43,7 @@ func TestAVoterCatchesUpOverAThinLinkAndOutlivesTheLeader(t *testing.T) {
 		t.Fatal("aa has lost the leadership")
 	}
 	e.kill(server("aa"))
-	time.Sleep(8 * time.Second)
+	time.Sleep(8 * time.Second) // permits would expire in this time without a new leader
 
 	e.must(e.touch("cc"))
 	e.keptPermits(since, regions...)

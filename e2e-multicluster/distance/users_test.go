@@ -58,7 +58,7 @@ func (e *estate) collect() {
 // nevertheless, because the sample's stores replicate over the same links.
 func (e *estate) keptPermits(since record.Time, healthy ...string) {
 	e.Helper()
-	time.Sleep(sample.DefaultDeadline)
+	time.Sleep(sample.DefaultDeadline) // the writes in flight end
 
 	for _, region := range healthy {
 		got := e.outcome(region, since)
@@ -91,7 +91,7 @@ func (e *estate) settle(leader string) {
 		}
 
 		since := record.Now()
-		time.Sleep(calm)
+		time.Sleep(calm) // the period in which no write may fail
 		for _, region := range regions {
 			if got := e.outcome(region, since); got.failed > 0 || got.acknowledged == 0 || !e.leads(leader) {
 				return fmt.Errorf("unit in %s: %+v", region, got)

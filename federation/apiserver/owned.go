@@ -32,7 +32,8 @@ func refuseOwned(codecs runtime.NegotiatedSerializer, next http.Handler) http.Ha
 		r.Body = replayed{Reader: io.MultiReader(bytes.NewReader(body), r.Body), Closer: r.Body}
 		object := metav1.PartialObjectMetadata{}
 		// The YAML parser reads JSON too, but takes many times as long.
-		if err == nil && len(body) <= maxBody && readsAsYAML(r) && (json.Unmarshal(body, &object) == nil || yamlfile.Default().Unmarshal(body, &object) == nil) {
+		if err == nil && len(body) <= maxBody && readsAsYAML(r) &&
+			(json.Unmarshal(body, &object) == nil || yamlfile.Default().Unmarshal(body, &object) == nil) {
 			if errs := registry.ValidateOwnedAtCreate(&object); len(errs) > 0 {
 				kind := v1alpha1.GroupVersion.WithKind(object.Kind).GroupKind()
 				responsewriters.ErrorNegotiated(apierrors.NewInvalid(kind, object.Name, errs), codecs,

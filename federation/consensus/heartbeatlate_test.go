@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,8 +40,8 @@ func TestALateHeartbeatKeepsTheLeaseDuringATransfer(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { close(lost.done) })
 
 		for _, want := range []error{nil, errCut} {
-			time.Sleep(time.Second)
-			if got := sender.heartbeat("n2", "n2", &raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{}); got != want {
+			time.Sleep(time.Second) // the time between two heartbeats
+			if got := sender.heartbeat("n2", "n2", &raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{}); !errors.Is(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		}

@@ -24,7 +24,7 @@ func TestVotersThatAnswerOnlyHeartbeatsAreBehind(t *testing.T) {
 	leader, _ := c.put("k", "first")
 
 	c.dropEntries(c.members...)
-	leader.node.Propose(timeout(t, time.Second), command{"k", "second"}.encode()) // can't be committed
+	_, _, _ = leader.node.Propose(timeout(t, time.Second), command{"k", "second"}.encode()) // can't be committed
 	voters := func(are func(MemberStatus) bool) (count int) {
 		for _, node := range c.nodes() {
 			for _, m := range node.Members() {

@@ -29,7 +29,7 @@ func TestOnlyOneOfTwoCandidatesWhoseRequestsCrossWaits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var r rivals
 			r.note(c.rival)
-			time.Sleep(c.age)
+			time.Sleep(c.age) // the rival's request ages
 
 			if got := r.yield(request("b", 2, 7), roundTrip); got != c.want {
 				t.Errorf("%s: got a wait of %s, want %s", name, got, c.want)

@@ -34,7 +34,7 @@ type thinConn struct {
 
 func (c thinConn) Write(p []byte) (int, error) {
 	if c.link.slow.Load() {
-		time.Sleep(time.Duration(len(p)) * time.Second / 100_000)
+		time.Sleep(time.Duration(len(p)) * time.Second / 100_000) // simulates the link's rate
 	}
 	return c.Conn.Write(p)
 }

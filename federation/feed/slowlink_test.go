@@ -23,7 +23,7 @@ type slowConn struct{ net.Conn }
 
 func (c slowConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), 1400)])
-	time.Sleep(time.Duration(n) * time.Second / 20_000)
+	time.Sleep(time.Duration(n) * time.Second / 20_000) // simulates the link's rate
 	return n, err
 }
 
@@ -45,7 +45,7 @@ func serveSlowly(t *testing.T, set *Set) Dialer {
 	listener := bufconn.Listen(512 << 10)
 	server := grpc.NewServer(append(ServerOptions(), grpc.Creds(peering.WithProgress(insecure.NewCredentials())))...)
 	feedpb.RegisterFeedsServer(server, service)
-	go server.Serve(slowListener{listener})
+	go func() { _ = server.Serve(slowListener{listener}) }()
 	t.Cleanup(func() {
 		server.Stop()
 		time.Sleep(time.Minute) // for the last reads
@@ -75,15 +75,15 @@ func TestTheLargestRecordCrossesSlowLinks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		go p.Run(t.Context())
-		go f.Run(t.Context())
+		go func() { _ = p.Run(t.Context()) }()
+		go func() { _ = f.Run(t.Context()) }()
 
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the record crosses the slow link to the server
 		if !equal(l, server) {
 			t.Fatalf("the server lacks the record: %+v", p.Status())
 		}
 
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the record crosses the slow link to the relay
 		if !equal(l, relay) {
 			t.Errorf("the relay lacks the record: %+v", f.Status())
 		}

@@ -14,7 +14,10 @@ import (
 func TestNoClockNoRandomNoFiles(t *testing.T) {
 	forbidden := map[string]bool{"os": true, "net": true, "math/rand": true, "math/rand/v2": true, "crypto/rand": true,
 		"net/http": true, "runtime": true, "log/slog": true}
-	for _, pattern := range []string{"*.go", "../../crds/v1alpha1/*.go", "../internal/adoption/*.go", "../internal/controllers/*/rules*.go", "../../internal/control/changecontrol/*.go", "../../internal/foundation/audit/*.go"} {
+	for _, pattern := range []string{
+		"*.go", "../../crds/v1alpha1/*.go", "../internal/adoption/*.go", "../internal/controllers/*/rules*.go",
+		"../../internal/control/changecontrol/*.go", "../../internal/foundation/audit/*.go",
+	} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", pattern, len(files), err)

@@ -44,7 +44,7 @@ func TestBytesInFlightArriveAfterAClose(t *testing.T) {
 		if got, err := io.ReadAll(server); string(got) != "late" || err != nil {
 			t.Errorf("got %q and %v, want the bytes and then the end", got, err)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the delayed goroutines end before the bubble does
 	})
 }
 

@@ -19,7 +19,7 @@ type slowConn struct{ net.Conn }
 
 func (c slowConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), 1400)])
-	time.Sleep(time.Duration(n) * time.Second / 20_000)
+	time.Sleep(time.Duration(n) * time.Second / 20_000) // simulates the link's rate
 	return n, err
 }
 

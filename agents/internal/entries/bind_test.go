@@ -156,8 +156,9 @@ func TestBINDGetsTheOtherNamesIfOneHasNoGrant(t *testing.T) {
 	s := bind.Start(t, bind.Options{Grants: "grant shop-dns subdomain shop.example.com. ANY;"})
 	o := at(order(1, one), s)
 	o.Spec.Names = []string{"www.example.com", shop}
-	if got := wantOutcome(t, runner(s.EntriesFile).sync(t.Context(), o, true, time.Now()), entry.NameTaken, "may not change www.example.com"); !got.Access || got.Due {
-		t.Errorf("got %+v, want access, and no further write", got)
+	taken := wantOutcome(t, runner(s.EntriesFile).sync(t.Context(), o, true, time.Now()), entry.NameTaken, "may not change www.example.com")
+	if !taken.Access || taken.Due {
+		t.Errorf("got %+v, want access, and no further write", taken)
 	}
 	s.Await(t, shop, one)
 	o.Spec.Names[1] = "api.example.com"
@@ -177,7 +178,8 @@ func TestBINDSecondariesMustHaveTheAnswerToo(t *testing.T) {
 	secondary.Await(t, shop, one)
 	wantOutcome(t, r.sync(t.Context(), o, false, time.Now()), entry.Written, one)
 	secondary.Stop()
-	got := wantOutcome(t, r.sync(t.Context(), at(order(2, two), secondary, primary), true, time.Now()), entry.Unconfirmed, secondary.Address+": connect: connection refused")
+	got := wantOutcome(t, r.sync(t.Context(), at(order(2, two), secondary, primary), true, time.Now()),
+		entry.Unconfirmed, secondary.Address+": connect: connection refused")
 	primary.Await(t, shop, two)
 	if !slices.Equal(got.Silent, []string{secondary.Address}) || !slices.Equal(got.Primaries, []string{primary.Address}) {
 		t.Errorf("got %+v, want a silent secondary and one primary", got)

@@ -194,8 +194,10 @@ func TestOldAddressesStayWhileAProviderDropsTheNewOnes(t *testing.T) {
 	defer server.Close()
 	settings := "externalDNS: {cloud: '" + server.URL + "'}\n"
 	wantOutcome(t, runner("").sync(t.Context(), order(1, two), true, time.Now()), entry.NotConfigured, "externalDNS.cloud")
-	wantOutcome(t, runner(file(t, settings)).sync(t.Context(), order(1, two), true, time.Now()), entry.Unconfirmed, "add 127.0.0.1/32 to allow")
-	wantOutcome(t, runner(file(t, settings+"allow: [127.0.0.1/32]")).sync(t.Context(), order(1, two), true, time.Now()), entry.Differs, "--domain-filter")
+	wantOutcome(t, runner(file(t, settings)).sync(t.Context(), order(1, two), true, time.Now()),
+		entry.Unconfirmed, "add 127.0.0.1/32 to allow")
+	wantOutcome(t, runner(file(t, settings+"allow: [127.0.0.1/32]")).sync(t.Context(), order(1, two), true, time.Now()),
+		entry.Differs, "--domain-filter")
 	mu.Lock()
 	defer mu.Unlock()
 	if want := `[192.0.2.1 192.0.2.2][{"name":"n"}][]`; strings.Join(updates, "") != want+want {

@@ -270,12 +270,12 @@ func TestAllEntriesShareTwoListsAMinuteAlsoWhenThrottled(t *testing.T) {
 				value, _ := json.Marshal(order(1, one))
 				for i := range 20 {
 					take(feed.Batch{Records: []*feed.Record{{Kind: entry.KindOrder, Key: fmt.Sprint(i), Value: value}}})
-					time.Sleep(1100 * time.Millisecond)
+					time.Sleep(1100 * time.Millisecond) // the orders arrive at different times
 				}
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) // all orders have had their first check
 
 				before := lists()
-				time.Sleep(5 * time.Minute)
+				time.Sleep(5 * time.Minute) // the period in which lists are counted
 				if got := lists() - before; got < 9 || got > 11 {
 					t.Errorf("throttled: %v: got %d lists in five minutes, want about 10", throttled, got)
 				}

@@ -61,7 +61,7 @@ func (c *Client) Call(ctx context.Context, action fence.Action, request fence.Re
 
 	switch {
 	case err != nil && problem != nil:
-		err = fmt.Errorf("%w (storesFile: %v)", err, problem)
+		err = fmt.Errorf("%w (storesFile: %s)", err, problem.Error()) // only err says what happened to the call
 	case errors.Is(err, webhook.ErrCallerRefused):
 		err = fmt.Errorf("%w: check webhooks.%s in the agent's storesFile", err, c.cfg.Store)
 	}

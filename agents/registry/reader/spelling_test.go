@@ -39,7 +39,7 @@ func TestAServiceContinuesUnderAnotherSpellingAfterARestart(t *testing.T) {
 		h.want("cart", 1, 2)
 
 		h.out.Service("CART", nil)
-		time.Sleep(2 * grace)
+		time.Sleep(2 * grace) // the grace period ends
 		h.want("cart")
 	}) {
 		t.Error(wrong)

@@ -20,7 +20,7 @@ type slowConn struct{ net.Conn }
 
 func (c slowConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), 1400)])
-	time.Sleep(time.Duration(n) * time.Second / 20_000)
+	time.Sleep(time.Duration(n) * time.Second / 20_000) // simulates the link's rate
 	return n, err
 }
 
@@ -45,10 +45,11 @@ func TestFetchLeavesAHungServerAndWaitsForASlowOne(t *testing.T) {
 		want := make([]byte, 800_000) // takes 40 s
 		listeners := map[string]*bufconn.Listener{}
 		for name, content := range map[string][]byte{"hung": nil, "slow": want} {
-			listeners[name] = bufconn.Listen(512 << 10)
+			listener := bufconn.Listen(512 << 10)
+			listeners[name] = listener
 			server := grpc.NewServer(peering.ServerOptions()...)
 			linkpb.RegisterLinkServer(server, releases{content: content})
-			go server.Serve(listeners[name])
+			go func() { _ = server.Serve(listener) }()
 			defer server.Stop()
 		}
 

@@ -95,7 +95,8 @@ func (c Cells) AwaitedStore(t Target) string {
 func (c Cells) storeRemedy(t Target) string {
 	failure := c.failures[c.cells[t].of.Unit]
 	if failure.at.Equal(c.at) {
-		return "the health checks may only fail because store " + failure.store + " is closed or down: see `pentad store show " + failure.store + "`"
+		return "the health checks may only fail because store " + failure.store +
+			" is closed or down: see `pentad store show " + failure.store + "`"
 	}
 
 	return "store " + failure.store + " has just opened, and the health checks may need " + RecoveryTime.String() + " to pass: try again then"

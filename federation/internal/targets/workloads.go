@@ -89,7 +89,8 @@ func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) stri
 	if err != nil {
 		return waits("%v", err)
 	}
-	in, heard := placement.Input{Lookup: w.Declared(), Application: app, Totals: sizes.totals, Clusters: map[string]placement.Seen{}, Now: time.Now()}, w.Heard()
+	in := placement.Input{Lookup: w.Declared(), Application: app, Totals: sizes.totals, Clusters: map[string]placement.Seen{}, Now: time.Now()}
+	heard := w.Heard()
 	in.Pinned = sizes.pinned
 	reports, _ := w.read(in)
 	needs, unplaced := placement.NeedsWithout(in, r)

@@ -64,7 +64,7 @@ func startServers(t *testing.T) (pgURL, mariaURL string) {
 		must(t, cmd.Start())
 		t.Cleanup(func() { _, _ = cmd.Process.Signal(stop), cmd.Wait() })
 
-		for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		for began := time.Now(); ; time.Sleep(100 * time.Millisecond) { // the polling interval
 			conn, err := net.Dial("tcp", address)
 			if err == nil {
 				_ = conn.Close()

@@ -29,12 +29,14 @@ func TestTheWaitForAnAnswerEndsWhenBytesStopMoving(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				near, far := net.Pipe()
-				go io.Copy(io.Discard, far) // ends only if the stall closes the connection
+				go func() { _, _ = io.Copy(io.Discard, far) }() // ends only if the stall closes the connection
 
 				began, conn := time.Now(), New(near)
 				conn.sent = func() (uint64, bool) { return uint64(min(time.Since(began), c.drains)), c.inFlight }
 				conn.SetLimit(&Limit{Timeout: timeout, Alive: func() bool { return c.alive }})
-				conn.SetDeadline(began.Add(timeout))
+				if err := conn.SetDeadline(began.Add(timeout)); err != nil {
+					t.Fatal(err)
+				}
 				if _, err := conn.Write(make([]byte, c.size)); err != nil {
 					t.Fatal(err)
 				}
@@ -53,8 +55,8 @@ func TestAWriteContinuesAsLongAsThePeerReads(t *testing.T) {
 		near, far := net.Pipe()
 		go func() {
 			for range 60 {
-				time.Sleep(time.Second)
-				far.Read(make([]byte, 1))
+				time.Sleep(time.Second) // simulates a slow reader
+				_, _ = far.Read(make([]byte, 1))
 			}
 		}()
 

@@ -62,8 +62,11 @@ func TestLoginsAreRedExactlyIfTheStandbyRefusesTheApplication(t *testing.T) {
 			if err == nil {
 				_ = conn.Close(ctx)
 			}
-			if (err == nil) != (refusal == "") {
-				return fmt.Errorf("got the error %v", err)
+			if refusal == "" {
+				return err
+			}
+			if err == nil {
+				return fmt.Errorf("the login succeeded, want the refusal %q", refusal)
 			}
 			return nil
 		})

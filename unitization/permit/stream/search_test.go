@@ -14,7 +14,7 @@ func TestARelayDoesNotWaitForADeadRegionAfterAnElection(t *testing.T) {
 		}
 		r := n.relay(t, "relay", "s1", nil, servers...)
 		g := n.guard(t, "guard", "relay")
-		time.Sleep(settled)
+		time.Sleep(settled) // the guard gets its first permit
 
 		n.hang("dead-1")
 		n.hang("dead-2")
@@ -35,7 +35,7 @@ func TestAPermitOutlastsTheLossOfTheNearestServers(t *testing.T) {
 		}
 		n.relay(t, "relay", "s1", nil, servers...)
 		g := n.guard(t, "guard", "relay")
-		time.Sleep(settled)
+		time.Sleep(settled) // the guard gets its first permit
 
 		for _, name := range servers[:3] {
 			n.hang(name)
@@ -63,7 +63,7 @@ func TestAClientConnectsOnlyToTheNearestPeerIfThatAnswers(t *testing.T) {
 		n.root(t, "near", a, 0)
 		n.root(t, "far", a, 0)
 		n.relay(t, "relay", "s1", nil, "near", "far")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // leaves time for an unwanted second connection
 
 		if got := n.dialed(); got != 1 {
 			t.Errorf("got %d connections, want 1", got)
