@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"pentad.dev/pentad/cmd/pentad/internal/exit"
 )
 
 func TestTheAuditTrailNamesPeopleAndHasNoSecrets(t *testing.T) {
@@ -36,14 +38,14 @@ func TestTheAuditTrailNamesPeopleAndHasNoSecrets(t *testing.T) {
 	exits(0, "pentad audit list --break-glass --match labels", `CHANGE\n4 .*alice.*INC-42 +metadata.labels.by: \(none\) -> "alice"\n$`)
 	d.prints("pentad audit verify --copy copy", "up to record 6, the chain matches")
 	head := exits(0, "pentad audit verify --copy copy", "6:[0-9a-f]{64}")
-	exits(exitUsage, "pentad audit export --file copy", "another export")
-	exits(exitUsage, "pentad audit export --file roles.yaml", "not an export")
+	exits(exit.Usage, "pentad audit export --file copy", "another export")
+	exits(exit.Usage, "pentad audit export --file roles.yaml", "not an export")
 
 	lines := strings.Split(d.read("copy"), "\n")
 	d.write("short", "\ufeff"+strings.Join(lines[:5], "\r\n")+"\r\n")
 	exits(0, "pentad audit verify --offline --copy short", "not proved +that record 5 is the last")
-	exits(exitFailed, "pentad audit verify --offline --copy short --head "+head, "missing: no source has record 6")
-	exits(exitUnknown, "pentad audit verify --offline", "no source has a record")
+	exits(exit.Failed, "pentad audit verify --offline --copy short --head "+head, "missing: no source has record 6")
+	exits(exit.Unknown, "pentad audit verify --offline", "no source has a record")
 	d.hasNoSecret(d.read("copy"))
 
 	d.write("run.yaml", `---

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/client"
-	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/cluster"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
 )
@@ -93,19 +92,19 @@ func (a *admin) printsForHelm(kubeconfig string) {
 // updatesDespiteOtherWrites changes the cluster hz-a-k8s from a copy whose resourceVersion is outdated.
 func updatesDespiteOtherWrites(t *testing.T, c *client.Client) {
 	t.Helper()
-	known, err := declaredCluster(t.Context(), c, "hz-a-k8s")
+	known, err := cluster.Declared(t.Context(), c, "hz-a-k8s")
 	if err != nil {
 		t.Fatal(err)
 	}
 	known.ResourceVersion = "1"
 	wanted := known.DeepCopy()
 	wanted.Spec.Network = "cloud"
-	if err := updateCluster(t.Context(), c, known, wanted, nil); err != nil {
+	if err := cluster.Update(t.Context(), c, known, wanted, nil); err != nil {
 		t.Fatalf("after a change of the status: %v", err)
 	}
 	wanted.Spec.Network = "office"
-	demand(t, fmt.Sprint(updateCluster(t.Context(), c, known, wanted, nil)), "somebody changed", "run it again")
-	if got, err := declaredCluster(t.Context(), c, "hz-a-k8s"); err != nil || got.Spec.Network != "cloud" {
+	demand(t, fmt.Sprint(cluster.Update(t.Context(), c, known, wanted, nil)), "somebody changed", "run it again")
+	if got, err := cluster.Declared(t.Context(), c, "hz-a-k8s"); err != nil || got.Spec.Network != "cloud" {
 		t.Errorf("want the first change, got %+v, %v", got, err)
 	}
 }
@@ -204,54 +203,4 @@ func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
 	}
 	demand(t, a.fails("cluster", "upgrade", "hz-a-k8s"), `cluster "hz-a-k8s" is not declared`)
 	a.redeem(secretFile(t, a.pentad(args...), "pentad-agent-join", "agent.token")) // it may come back
-}
-
-func TestOnlyAServerOfAnOlderVersionKeepsAClusterFromWaiting(t *testing.T) {
-	for name, c := range map[string]struct {
-		server client.Member
-		want   bool
-	}{
-		"an older version":           {client.Member{Wanted: "voter", Level: 3, Version: "0.9.0"}, true},
-		"an older one, removed":      {client.Member{Wanted: "removed", Level: 3, Version: "0.9.0"}, false},
-		"not announced":              {client.Member{Wanted: "voter"}, false},
-		"not announced, in the list": {client.Member{Wanted: "voter", Level: 1, Version: "unknown"}, false},
-		"the same version":           {client.Member{Wanted: "voter", Level: 4, Version: "1.0.0"}, false},
-	} {
-		if got := older(c.server, 4); got != c.want {
-			t.Errorf("%s: %t, want %t", name, got, c.want)
-		}
-	}
-}
-
-func TestKubeconfigsAreReadAsKubectlReadsThem(t *testing.T) {
-	dir := t.TempDir()
-	config := func(name, cluster string) string {
-		path := filepath.Join(dir, name)
-		text := fmt.Sprintf("apiVersion: v1\nkind: Config\ncurrent-context: %[1]s\nclusters: [{name: %[1]s, cluster: {server: 'https://%[1]s.example'}}]\n"+
-			"users: [{name: %[1]s, user: {}}]\ncontexts: [{name: %[1]s, context: {cluster: %[1]s, user: %[1]s}}]\n", cluster)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	member, estate, separator := config("member", "member"), config("estate", "estate"), string(filepath.ListSeparator)
-	t.Setenv("KUBECONFIG", strings.Join([]string{"", filepath.Join(dir, "none"), member, estate}, separator))
-	for name, flags := range map[string]cli.Kubeconfig{
-		"the first that exists": {}, "another context": {Context: "estate"}, "a flag": {File: estate},
-	} {
-		c, err := flags.Open()
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
-		c.Close()
-	}
-	for want, flags := range map[string]cli.Kubeconfig{
-		`there is no context "elsewhere", only estate, member`:       {Context: "elsewhere"},
-		"no such file or directory: give the file with --kubeconfig": {File: filepath.Join(dir, "none")},
-	} {
-		if _, err := flags.Open(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
 }

@@ -11,8 +11,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
+	"pentad.dev/pentad/cmd/pentad/internal/clitest"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
+
+var demand = clitest.Demand
 
 // fails runs a command that must fail, and returns its output.
 func (a *admin) fails(args ...string) string {
@@ -22,16 +25,6 @@ func (a *admin) fails(args ...string) string {
 		a.t.Errorf("pentad %q succeeds: %s", args, out)
 	}
 	return string(out)
-}
-
-// demand checks that the output of a command contains all texts.
-func demand(t *testing.T, said string, all ...string) {
-	t.Helper()
-	for _, want := range all {
-		if !strings.Contains(said, want) {
-			t.Errorf("%q lacks %q", said, want)
-		}
-	}
 }
 
 // TestCentersAreDrainedByCommands drains centers with plain services and units, with a real server process.
@@ -145,4 +138,58 @@ func (a *admin) declareUnits(kubeconfig string) *client.Client {
 		a.t.Fatal(err)
 	}
 	return c
+}
+
+// TestAnApprovalShowsThePrecheckAndCanIgnoreIt uses a real server. No agent runs, so the precheck is red.
+func TestAnApprovalShowsThePrecheckAndCanIgnoreIt(t *testing.T) {
+	a := &admin{t: t, dir: t.TempDir()}
+	a.prepareServer()
+	a.start("server", "server.yaml")
+	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
+	kubeconfig := filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig")
+	a.declare(kubeconfig)
+	c, by := a.declareUnits(kubeconfig), "--kubeconfig="+kubeconfig
+	a.until("level of keepers", func(ctx context.Context) error {
+		_, err := c.Stores().Create(ctx, &v1alpha1.Store{ObjectMeta: metav1.ObjectMeta{Name: "db"}, Spec: v1alpha1.StoreSpec{
+			Primary: "hz-a", Members: []v1alpha1.StoreMember{
+				{Center: "hz-a", Cluster: "hz-a-vm", Postgres: &v1alpha1.DatabaseDriver{Address: "127.0.0.1:1", Keeper: "127.0.0.1:2"}},
+				{Center: "sh-a", Cluster: "sh-a-vm", Postgres: &v1alpha1.DatabaseDriver{Address: "127.0.0.1:3", Keeper: "127.0.0.1:4"}},
+			},
+		}}, metav1.CreateOptions{})
+		return err
+	})
+	units, err := c.Unitizations().Get(t.Context(), "users", metav1.GetOptions{})
+	if err == nil {
+		err = c.Unitizations().Delete(t.Context(), "users", metav1.DeleteOptions{}) // a unit's store can't be changed
+	}
+	if err == nil {
+		units.Spec.Units[0].Store = "db"
+		_, err = c.Unitizations().Create(t.Context(), &v1alpha1.Unitization{
+			ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: units.Spec,
+		}, metav1.CreateOptions{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var hash string
+	for _, name := range []string{"try", "out"} {
+		meta := metav1.ObjectMeta{Name: name}
+		s, err := c.Switchovers().Create(t.Context(), &v1alpha1.Switchover{ObjectMeta: meta, Spec: v1alpha1.SwitchoverSpec{
+			Mode: v1alpha1.SwitchoverPlanned, DryRun: name == "try", Evacuate: &v1alpha1.Evacuation{Center: "hz-a"},
+		}}, metav1.CreateOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		hash = "--plan-hash=" + s.Status.PlanHash
+	}
+	const title, finding = "precheck of store db: Red", "this server has no reports from the agent of cluster sh-a-vm"
+	demand(t, a.pentad("store", "list", by), "db ", "0/2", "Red")
+	demand(t, a.pentad("store", "show", "db", by), "Unknown", finding)
+	demand(t, a.pentad("store", "show", "db", "-o", "json", by), `"light": "Red"`)
+	demand(t, a.fails("store", "show", "other", by), "knows no such store")
+	demand(t, a.pentad("status", by), "1 RED: db", finding)
+	demand(t, a.pentad("switchover", "explain", "try", by), title, finding)
+	demand(t, a.fails("switchover", "approve", "out", by), title, "not approved: the precheck of db is red")
+	demand(t, a.fails("switchover", "approve", "out", hash, by), title, "store db, check findings of member sh-a", "--ignore-precheck")
+	demand(t, a.pentad("switchover", "approve", "out", hash, "--ignore-precheck", by), title, "out: Approved")
 }

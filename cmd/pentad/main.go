@@ -4,52 +4,51 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/cmd/pentad/internal/action"
 	"pentad.dev/pentad/cmd/pentad/internal/app"
+	"pentad.dev/pentad/cmd/pentad/internal/backup"
+	"pentad.dev/pentad/cmd/pentad/internal/bootstrap"
+	"pentad.dev/pentad/cmd/pentad/internal/breakglass"
+	"pentad.dev/pentad/cmd/pentad/internal/certs"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/cluster"
 	"pentad.dev/pentad/cmd/pentad/internal/config"
+	"pentad.dev/pentad/cmd/pentad/internal/console"
+	"pentad.dev/pentad/cmd/pentad/internal/controller"
+	"pentad.dev/pentad/cmd/pentad/internal/daemon"
+	"pentad.dev/pentad/cmd/pentad/internal/dev"
 	"pentad.dev/pentad/cmd/pentad/internal/doctor"
+	"pentad.dev/pentad/cmd/pentad/internal/drain"
 	"pentad.dev/pentad/cmd/pentad/internal/entry"
+	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
+	"pentad.dev/pentad/cmd/pentad/internal/kubefed"
+	"pentad.dev/pentad/cmd/pentad/internal/loadtest"
 	"pentad.dev/pentad/cmd/pentad/internal/login"
 	"pentad.dev/pentad/cmd/pentad/internal/pack"
-	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/cmd/pentad/internal/raft"
+	"pentad.dev/pentad/cmd/pentad/internal/recovery"
 	"pentad.dev/pentad/cmd/pentad/internal/reference"
+	"pentad.dev/pentad/cmd/pentad/internal/registry"
+	"pentad.dev/pentad/cmd/pentad/internal/route"
+	"pentad.dev/pentad/cmd/pentad/internal/service"
+	"pentad.dev/pentad/cmd/pentad/internal/shift"
+	"pentad.dev/pentad/cmd/pentad/internal/status"
+	"pentad.dev/pentad/cmd/pentad/internal/store"
+	"pentad.dev/pentad/cmd/pentad/internal/switchover"
 	"pentad.dev/pentad/cmd/pentad/internal/token"
 	"pentad.dev/pentad/cmd/pentad/internal/trail"
 	"pentad.dev/pentad/internal/foundation/printable"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
-
-// Exit statuses.
-const (
-	exitFailed  = 1 // the command failed, or the verdict of a drill is no
-	exitUsage   = 2 // a flag, file, object or folder is wrong; nothing was started or changed
-	exitUnknown = 3 // pentad doctor or audit verify found no failure, but could not make every check; or the result of a recovery or its check is unknown
-	exitHeld    = 4 // a recovery waits for a person
-	exitFlawed  = 5 // a recovery has passed all stages, but not everything went as planned
-)
-
-// statusError is an error with its own exit status.
-type statusError struct {
-	error
-	status int
-}
-
-// exitf returns an error that ends the program with a status. The arguments may contain text from anywhere.
-func exitf(status int, format string, args ...any) error {
-	return statusError{errors.New(strings.Map(plain.Printed, fmt.Sprintf(format, args...))), status}
-}
 
 func main() {
 	fuse.Main()
@@ -60,20 +59,7 @@ func main() {
 		return
 	}
 	fmt.Fprintln(os.Stderr, "pentad:", printable.Lines(process.ExplainAccess(err).Error()))
-	os.Exit(exitStatus(err))
-}
-
-func exitStatus(err error) int {
-	if own, ok := errors.AsType[statusError](err); ok {
-		return own.status
-	}
-	if _, ok := errors.AsType[*process.UsageError](err); ok {
-		return exitUsage
-	}
-	if errors.Is(err, doctor.ErrUnknown) || errors.Is(err, trail.ErrUnknown) {
-		return exitUnknown
-	}
-	return exitFailed
+	os.Exit(exit.Status(err))
 }
 
 func newRoot() *cobra.Command {
@@ -87,23 +73,86 @@ plane over xDS.
 Start with "pentad dev" (a whole estate on this machine) or "pentad drill" (an estate in which parts are killed, with a
 report).`,
 	}
-	root.AddCommand(newVersionCommand(), hidden(newSampleCommand()), hidden(newLoadCommand()), hidden(newReferenceCommand()),
-		cli.Older(newServiceListCommand("services"), "service list"), newMemberCommand())
-	return cli.Assemble(root, withActions(
-		group("Try", newDevCommand(), newDrillCommand()),
-		group("Run", newServerCommand(), newAgentCommand(), newRelayCommand(), newKeeperCommand("keeper"), newSidecarCommand(), newDNSCommand()),
-		group("Sign in", login.NewCommand(), login.NewLogoutCommand()),
-		group("Inspect", newStatusCommand(), newConsoleCommand(), doctor.NewCommand(summarize), newServiceCommand(), newRouteCommand(), newContextCommand()),
-		group("Deploy", pack.NewCommand(), app.NewCommand(), app.NewRemovalCommand()),
-		group("Move traffic", newRecoveryCommand(), newSwitchoverCommand(), newShiftCommand(), newLoadTestCommand(), newCenterCommand(), newRegionCommand(), gateway.NewCommand(), entry.NewCommand()),
-		group("Connect", newClusterCommand(), newRegistryCommand(), newStoreCommand(), newBootstrapCommand(), newKubefedCommand()),
-		group("Administer", raft.NewCommand(), token.NewCommand(), newCertsCommand(), newControllerCommand(), newBreakGlassCommand(), trail.NewCommand(),
-			config.NewCommand(), newBackupCommand(), newRestoreCommand(), newRecoverCommand()),
+
+	root.AddCommand(
+		newVersionCommand(),
+		hidden(daemon.NewSampleCommand()),
+		hidden(daemon.NewLoadCommand()),
+		hidden(newReferenceCommand()),
+		cli.Older(service.NewListCommand("services"), "service list"),
+		newMemberCommand(),
+	)
+
+	return cli.Assemble(root, action.AddTo(
+		group("Try",
+			dev.NewCommand(),
+			dev.NewDrillCommand(),
+		),
+		group("Run",
+			daemon.NewServerCommand(),
+			daemon.NewAgentCommand(),
+			with(daemon.NewRelayCommand(), status.NewRelayClientsCommand()),
+			daemon.NewKeeperCommand("keeper"),
+			daemon.NewSidecarCommand(),
+			daemon.NewDNSCommand(),
+		),
+		group("Sign in",
+			login.NewCommand(),
+			login.NewLogoutCommand(),
+		),
+		group("Inspect",
+			status.NewCommand(),
+			console.NewCommand(),
+			doctor.NewCommand(status.Summarize),
+			service.NewCommand(),
+			route.NewCommand(),
+			cluster.NewContextCommand(),
+		),
+		group("Deploy",
+			pack.NewCommand(),
+			app.NewCommand(),
+			app.NewRemovalCommand(),
+		),
+		group("Move traffic",
+			recovery.NewCommand(),
+			switchover.NewCommand(),
+			shift.NewCommand(),
+			loadtest.NewCommand(),
+			drain.NewCenterCommand(),
+			drain.NewRegionCommand(),
+			gateway.NewCommand(),
+			entry.NewCommand(),
+		),
+		group("Connect",
+			cluster.NewCommand(),
+			registry.NewCommand(),
+			with(store.NewCommand(), switchover.NewStoreMoveCommand(), cli.Older(daemon.NewKeeperCommand("run"), "keeper")),
+			bootstrap.NewCommand(),
+			kubefed.NewCommand(),
+		),
+		group("Administer",
+			raft.NewCommand(),
+			token.NewCommand(),
+			certs.NewCommand(),
+			controller.NewCommand(),
+			breakglass.NewCommand(),
+			trail.NewCommand(),
+			config.NewCommand(),
+			backup.NewCommand(),
+			backup.NewRestoreCommand(),
+			backup.NewRecoverCommand(),
+		),
 	)...)
 }
 
 func group(title string, commands ...*cobra.Command) cli.Group {
 	return cli.Group{Title: title, Commands: commands}
+}
+
+// with adds subcommands that other packages implement.
+func with(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	cmd.AddCommand(subcommands...)
+	return cmd
 }
 
 // hidden keeps a command that only Pentad's own tools run out of the help.

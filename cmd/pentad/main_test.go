@@ -83,15 +83,6 @@ func TestAMistypedCommandIsAUsageError(t *testing.T) {
 	}
 }
 
-func TestYAMLHasAnyTextThatJSONHas(t *testing.T) {
-	const want = "a\x7f\u0085\u009b\x1b\ufffe\nb"
-	data, err := cli.YAML(want)
-	var got string
-	if err := errors.Join(err, yaml.Unmarshal(data, &got)); err != nil || got != want {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
-}
-
 func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	a := &admin{t: t, dir: t.TempDir()}
 	a.prepareServer()
@@ -146,19 +137,4 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	demand(t, run("member tokens"), "none (revoked)")
 	demand(t, a.fails(args("token revoke agent/hz-a-vm")...), "pentad certs revoke agent hz-a-vm")
 	demand(t, a.fails(args("agent --config agent.yaml")...), "--kubeconfig doesn't apply")
-}
-
-func TestAnObjectMayHaveTheNameOfAVerb(t *testing.T) {
-	for line, want := range map[string]string{"noun show": "show", "noun show list": "list", "noun -- list": "list", "noun orders": "orders"} {
-		got := ""
-		show := func(use string) *cobra.Command {
-			return &cobra.Command{Use: use, Args: cli.ExactArgs("NAME"), RunE: func(_ *cobra.Command, args []string) error { got = args[0]; return nil }}
-		}
-		noun := verbOptional(show("noun"), "NAME")
-		noun.AddCommand(showNamesake(show("show")), &cobra.Command{Use: "list", Run: func(*cobra.Command, []string) {}})
-		root := cli.Assemble(&cobra.Command{Use: "pentad"}, group("All", noun))
-		if err := cli.Execute(t.Context(), root, strings.Fields(line)); err != nil || got != want {
-			t.Errorf("%s: got %q, %v, want %q", line, got, err, want)
-		}
-	}
 }

@@ -10,10 +10,11 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/clitest"
 )
 
 func TestRecoveryReportWritesANewFileOrPrintsJSON(t *testing.T) {
-	kubeconfig := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+	kubeconfig := clitest.ServeAPI(t, func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasSuffix(r.URL.Path, "/recoveries/out") {
 			http.NotFound(w, r)
 			return

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/clitest"
 	"pentad.dev/pentad/crds/answers"
 )
 
@@ -41,7 +42,7 @@ func TestTheCommandsForMaintenanceTrustOnlyTheKeeper(t *testing.T) {
 			state.Members[0].Maintenance = &answers.StoreMaintenance{State: c.maintenance}
 		}
 		var edited atomic.Bool
-		kubeconfig := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+		kubeconfig := clitest.ServeAPI(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			if r.URL.Path == "/v1/stores/orders" {
 				_ = json.NewEncoder(w).Encode(answers.OneStore{Store: state})

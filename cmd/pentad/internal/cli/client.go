@@ -17,6 +17,9 @@ import (
 // DefaultData is the data directory of `pentad dev`. Commands use the estate in it unless a flag or $KUBECONFIG names another.
 const DefaultData = "data"
 
+// UpdateAttempts limits the attempts to update an object whose status changes at the same time.
+const UpdateAttempts = 5
+
 // Kubeconfig has the values of the root's flags --kubeconfig and --context. Both may be empty.
 type Kubeconfig struct{ File, Context string }
 

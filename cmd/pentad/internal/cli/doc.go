@@ -1,5 +1,5 @@
-// Package cli holds what all commands of pentad share: the root's flags, the API client, output formats, checks of arguments, and
-// older spellings.
+// Package cli holds what all commands of pentad share: the root's flags, the API client, output formats, checks of arguments,
+// confirmations, and older spellings.
 //
 // A command that reads from the API is one call of [Read]. A command that changes something has [Call] as its RunE. A command that
 // reads from elsewhere uses [OutputFlag] and [Print]. A command checks its own flags in PreRunE, so that a wrong flag is reported before

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -79,4 +80,14 @@ func YAML(value any) ([]byte, error) {
 		r, _ := utf8.DecodeRune(character)
 		return fmt.Appendf(nil, `\u%04x`, r)
 	}))
+}
+
+// Buffered lets write ignore the errors of its writes.
+func Buffered[T any](write func(*bytes.Buffer, T)) func(io.Writer, T) error {
+	return func(out io.Writer, answer T) error {
+		b := &bytes.Buffer{}
+		write(b, answer)
+		_, err := b.WriteTo(out)
+		return err
+	}
 }

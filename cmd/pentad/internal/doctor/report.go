@@ -6,11 +6,12 @@ import (
 	"io"
 	"slices"
 
+	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 )
 
 // ErrUnknown means that no check failed, but some could not be made.
-var ErrUnknown = errors.New("some checks could not be made")
+var ErrUnknown = exit.Errorf(exit.Unknown, "some checks could not be made")
 
 type result string
 

@@ -12,6 +12,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/internal/foundation/audit/disk"
@@ -20,7 +21,7 @@ import (
 )
 
 // ErrUnknown means that verify found no damage, but could not make every check.
-var ErrUnknown = errors.New("no damage was found, but not everything could be checked")
+var ErrUnknown = exit.Errorf(exit.Unknown, "no damage was found, but not everything could be checked")
 
 var headPattern = regexp.MustCompile(`^([1-9][0-9]{0,18}):([0-9a-f]{64})$`)
 

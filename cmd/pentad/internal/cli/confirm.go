@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"pentad.dev/pentad/process"
+)
+
+// Confirm asks the operator for an approval, and returns an error unless the answer is yes.
+func Confirm(cmd *cobra.Command, question string) error {
+	fmt.Fprintf(cmd.OutOrStdout(), "\n%s Type yes to approve: ", question)
+	answered := make(chan string, 1)
+	go func() { // a read of standard input can't be cancelled, so after Ctrl-C it ends with the process
+		answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+		answered <- strings.TrimSpace(answer)
+	}()
+	select {
+	case <-cmd.Context().Done():
+	case answer := <-answered:
+		if answer == "yes" {
+			return nil
+		}
+	}
+	return process.Usagef("not approved: the answer was not yes")
+}
