@@ -28,132 +28,16 @@ import (
 	"pentad.dev/pentad/process/loopback"
 )
 
-// estatePatience is the longest wait for an event that takes a second on an idle machine.
-const estatePatience = 3 * time.Minute
-
-// admin runs commands in a folder, as the documents tell an administrator to do.
-type admin struct {
-	t   *testing.T
-	dir string
-}
-
-func (a *admin) command(args ...string) *exec.Cmd {
-	a.t.Helper()
-	binary, err := os.Executable()
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	cmd := exec.Command(binary)
-	cmd.Args, cmd.Dir = append([]string{"pentad"}, args...), a.dir
-	return cmd
-}
-
-// pentad runs a command that must succeed, and returns its output.
-func (a *admin) pentad(args ...string) string {
-	a.t.Helper()
-	cmd := a.command(args...)
-	var said strings.Builder
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		a.t.Fatalf("pentad %q: %v: %s", args, err, said.String())
-	}
-	return string(out)
-}
-
-// start runs a process until stop, or the end of the test.
-func (a *admin) start(role, config string) (stop func()) {
-	a.t.Helper()
-	cmd := a.command(role, "--config", config)
-	log, err := os.OpenFile(filepath.Join(a.dir, config+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	cmd.Stderr = log
-	if err := cmd.Start(); err != nil {
-		a.t.Fatal(err)
-	}
-	stopped := false
-	stop = func() {
-		if !stopped {
-			stopped = true
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-			_ = log.Close()
-		}
-	}
-	a.t.Cleanup(func() {
-		stop()
-		if text, err := os.ReadFile(log.Name()); a.t.Failed() && err == nil {
-			a.t.Logf("%s says:\n%s", config, text[max(0, len(text)-4000):])
-		}
-	})
-	return stop
-}
-
-func (a *admin) write(name, format string, args ...any) {
-	a.t.Helper()
-	path := filepath.Join(a.dir, name)
-	if err := os.WriteFile(path+".new", fmt.Appendf(nil, format, args...), 0o600); err != nil {
-		a.t.Fatal(err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		a.t.Fatal(err)
-	}
-}
-
-// until waits for a condition.
-func (a *admin) until(what string, holds func(context.Context) error) {
-	a.t.Helper()
-	ctx, cancel := context.WithTimeout(a.t.Context(), estatePatience)
-	defer cancel()
-	for {
-		err := holds(ctx)
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil {
-			a.t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
-// prepareServer writes server.yaml and the certificates of an estate with one server. It returns the addresses of the server's
-// feeds and of its admin page.
-func (a *admin) prepareServer() (feeds, pages string) {
-	a.t.Helper()
-	raft, api := loopback.Address(a.t), loopback.Address(a.t)
-	feeds, pages = loopback.Address(a.t), loopback.Address(a.t)
-	a.write("server.yaml", `
-name: hz-a
-region: hangzhou
-center: hz-a
-dataDir: state/server
-listen: {raft: %q, grpc: %q, api: %q, admin: %q, join: %q}
-signing: {cert: signer.pem, key: signer.key}
-certificates: {cert: server.pem, key: server.key, ca: ca.pem}
-raftCertificates: {cert: raft.pem, key: raft.key, ca: raft-ca.pem}
-apiClientCA: operators.pem
-servers: [{name: hz-a, region: hangzhou, center: hz-a, raft: %q, grpc: %q}]
-`, raft, feeds, api, pages, loopback.Address(a.t), raft, feeds)
-	a.pentad("certs", "init", "--domain", "pentad.test", "server.yaml")
-	if err := os.CopyFS(a.dir, os.DirFS(filepath.Join(a.dir, "certs", "server", "hz-a"))); err != nil { // as to the server
-		a.t.Fatal(err)
-	}
-	a.pentad("certs", "show", "server.yaml")
-	return feeds, pages
-}
-
 // TestAnEstateRunsWithItsOwnCertificates makes certificates only with commands. It then starts a server, an agent, two relays and
 // the client of a workload with them, and uses the tools of an operator. The agent and the second relay get their certificates from
 // the server. The client moves from one relay to the other and back.
 func TestAnEstateRunsWithItsOwnCertificates(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	feeds, _ := a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
-	a.declare(filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig"))
+	resolveTo("hz-a-vm.relays.pentad.test.", [4]byte{127, 0, 0, 1}, [4]byte{127, 0, 0, 2})
+
+	a := newAdmin(t)
+	kubeconfig, feeds, pages := a.startEstate()
+	settleInParallel(t, pages)
+	a.declare(kubeconfig)
 
 	// One DNS name has the addresses of both relays, which use the same port.
 	shared := loopback.Address(t)
@@ -195,7 +79,6 @@ sources: [{name: static, type: file, path: registry.yaml}]
 	a.start("agent", "agent.yaml")
 
 	a.pentad("certs", "issue", "workload", "checkout")
-	resolveTo(t, "hz-a-vm.relays.pentad.test.", [4]byte{127, 0, 0, 1}, [4]byte{127, 0, 0, 2})
 	at := "certs/workload/checkout/"
 	bootstrap := a.pentad("bootstrap", "grpc", "--node", "checkout-1", "--region", "hangzhou", "--center", "hz-a",
 		"--relay", "hz-a-vm.relays.pentad.test:"+port, "--cert", filepath.Join(a.dir, at+"tls.crt"),
@@ -320,11 +203,9 @@ func backend(t *testing.T, name string) (address string) {
 	return listener.Addr().String()
 }
 
-// resolveTo makes a DNS name resolve to addresses in this process until the test ends. All other names have no address.
-func resolveTo(t *testing.T, name string, addresses ...[4]byte) {
-	t.Helper()
-	before := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = before })
+// resolveTo makes a DNS name resolve to addresses in this process. All other names have no address.
+// Every dial reads net.DefaultResolver, so call resolveTo before t.Parallel. For the same reason, it is never undone.
+func resolveTo(name string, addresses ...[4]byte) {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		ours, theirs := net.Pipe()
 		go func() {
@@ -383,7 +264,7 @@ func TestTheDocumentedOpenSSLCommandsMakeAnIdentity(t *testing.T) {
 	if !found {
 		t.Fatal("the page has no commands for openssl")
 	}
-	a := &admin{t: t, dir: t.TempDir()}
+	a := newAdmin(t)
 	cmd := exec.Command("sh", "-eu", "-c", commands)
 	cmd.Dir = a.dir
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -110,18 +110,17 @@ func updatesDespiteOtherWrites(t *testing.T, c *client.Client) {
 }
 
 func TestAKubernetesClusterJoinsAndLeavesByCommands(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
-	kubeconfig := filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig")
+	t.Parallel() // before the server starts, so that the first join has to wait for the level itself
+
+	a := newAdmin(t)
+	kubeconfig, _, _ := a.startEstate()
 	a.declare(kubeconfig)
 	c, err := client.FromKubeconfig(kubeconfig)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	t.Setenv("KUBECONFIG", filepath.Join(a.dir, "none")+string(filepath.ListSeparator)+kubeconfig)
+	a.env = []string{"KUBECONFIG=" + filepath.Join(a.dir, "none") + string(filepath.ListSeparator) + kubeconfig}
 
 	args := []string{"cluster", "join", "hz-a-k8s", "--center", "hz-a", "--export", "shop,pay", "--image", "registry.example/pentad:1.0.0"}
 	tried, err := a.command(append(args, "--dry-run")...).CombinedOutput()

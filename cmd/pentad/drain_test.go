@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,29 +10,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/client"
-	"pentad.dev/pentad/cmd/pentad/internal/clitest"
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-var demand = clitest.Demand
-
-// fails runs a command that must fail, and returns its output.
-func (a *admin) fails(args ...string) string {
-	a.t.Helper()
-	out, err := a.command(args...).CombinedOutput()
-	if err == nil {
-		a.t.Errorf("pentad %q succeeds: %s", args, out)
-	}
-	return string(out)
-}
-
 // TestCentersAreDrainedByCommands drains centers with plain services and units, with a real server process.
 func TestCentersAreDrainedByCommands(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
-	kubeconfig := filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig")
+	a := newAdmin(t)
+	kubeconfig, _, pages := a.startEstate()
+	settleInParallel(t, pages)
+
 	a.declare(kubeconfig)
 	a.declareUnits(kubeconfig)
 	by := "--kubeconfig=" + kubeconfig
@@ -79,11 +64,10 @@ func TestCentersAreDrainedByCommands(t *testing.T) {
 
 // TestADryRunOfASwitchoverReportsItsSteps also checks that a dry run can't be approved.
 func TestADryRunOfASwitchoverReportsItsSteps(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
-	kubeconfig := filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig")
+	a := newAdmin(t)
+	kubeconfig, _, pages := a.startEstate()
+	settleInParallel(t, pages)
+
 	a.declare(kubeconfig)
 	c := a.declareUnits(kubeconfig)
 	a.until("level of dry runs", func(ctx context.Context) error {
@@ -142,11 +126,10 @@ func (a *admin) declareUnits(kubeconfig string) *client.Client {
 
 // TestAnApprovalShowsThePrecheckAndCanIgnoreIt uses a real server. No agent runs, so the precheck is red.
 func TestAnApprovalShowsThePrecheckAndCanIgnoreIt(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
-	kubeconfig := filepath.Join(a.dir, "certs", "operator", "alice", "kubeconfig")
+	a := newAdmin(t)
+	kubeconfig, _, pages := a.startEstate()
+	settleInParallel(t, pages)
+
 	a.declare(kubeconfig)
 	c, by := a.declareUnits(kubeconfig), "--kubeconfig="+kubeconfig
 	a.until("level of keepers", func(ctx context.Context) error {

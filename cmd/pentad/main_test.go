@@ -84,10 +84,10 @@ func TestAMistypedCommandIsAUsageError(t *testing.T) {
 }
 
 func TestNounsAreListedAndShownByARealServer(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
-	a.prepareServer()
-	a.start("server", "server.yaml")
-	a.pentad("certs", "issue", "operator", "alice", "--group", "pentad:admins")
+	a := newAdmin(t)
+	_, _, pages := a.startEstate()
+	settleInParallel(t, pages)
+
 	a.pentad("certs", "issue", "operator", "bob", "--group", "pentad:admins", "--out-dir", "bob")
 	kubeconfig := filepath.Join(a.dir, "bob", "kubeconfig")
 	a.declare(kubeconfig)
@@ -96,7 +96,7 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	}
 	run := func(line string) string { return a.pentad(args(line)...) }
 
-	a.invite("agent", "hz-a-vm") // waits for the level that these tokens need
+	a.invite("agent", "hz-a-vm")
 	run("token create server")
 	run("token create agent hz-a-vm")
 	var tokens []struct{ Name string }

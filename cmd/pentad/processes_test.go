@@ -12,7 +12,9 @@ import (
 
 // A supervisor may rotate logs with SIGHUP, and the program that reads a process's log may end before the process.
 func TestAProcessOutlivesItsLog(t *testing.T) {
-	a := &admin{t: t, dir: t.TempDir()}
+	t.Parallel()
+
+	a := newAdmin(t)
 	_, pages := a.prepareServer()
 	read, write, err := os.Pipe()
 	if err != nil {

@@ -8,13 +8,17 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/clitest"
 )
 
+// The server has no audit trail, so each report asks for it until the client's timeout. The commands run with the fake
+// clock of synctest, which advances only while they have no open connection.
 func TestRecoveryReportWritesANewFileOrPrintsJSON(t *testing.T) {
 	kubeconfig := clitest.ServeAPI(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close")
 		if !strings.HasSuffix(r.URL.Path, "/recoveries/out") {
 			http.NotFound(w, r)
 			return
@@ -32,12 +36,14 @@ func TestRecoveryReportWritesANewFileOrPrintsJSON(t *testing.T) {
 		{"out --file out.json -o json", "would be HTML"},
 		{"other", "pentad recovery list"},
 	} {
-		root, out := newRoot(), &bytes.Buffer{}
-		root.SetOut(out)
-		err := cli.Execute(t.Context(), root, append(strings.Fields("recovery report "+c.args), "--kubeconfig", kubeconfig))
-		if got := fmt.Sprintf("%serror: %v", out, err); !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %q, want %q", c.args, got, c.want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			root, out := newRoot(), &bytes.Buffer{}
+			root.SetOut(out)
+			err := cli.Execute(t.Context(), root, append(strings.Fields("recovery report "+c.args), "--kubeconfig", kubeconfig))
+			if got := fmt.Sprintf("%serror: %v", out, err); !strings.Contains(got, c.want) {
+				t.Errorf("%s: got %q, want %q", c.args, got, c.want)
+			}
+		})
 	}
 	if page, err := os.ReadFile("out.html"); !bytes.Contains(page, []byte("objective of 5 s missed")) {
 		t.Errorf("got the page %q, %v", page, err)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"strconv"
 	"testing"
@@ -9,16 +10,27 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"pentad": main}) }
+// childGOGC lets a short command finish without a garbage collection. The tests run hundreds of them.
+const childGOGC = "400"
+
+func TestMain(m *testing.M) {
+	_ = os.Setenv("GOGC", childGOGC)
+	testscript.Main(m, map[string]func(){"pentad": main})
+}
 
 // The scripts check what users see: messages, files and exit statuses.
 func TestCommandLine(t *testing.T) {
+	t.Parallel()
+
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Setup:               func(env *testscript.Env) error { return writeBackups(env.WorkDir) },
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: func(env *testscript.Env) error {
+			env.Setenv("GOGC", childGOGC)
+			return writeBackups(env.WorkDir)
+		},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 	})
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/internal/foundation/signon/signontest"
 	"pentad.dev/pentad/process/loopback"
@@ -56,14 +58,11 @@ type signOnDesk struct {
 	secrets []string
 }
 
+// newSignOnDesk also makes the test parallel.
 func newSignOnDesk(t *testing.T) *signOnDesk {
 	suite.Need(t, suite.Command("kubectl", "kubectl 1.24 or later, or build tools/kubectl"))
 	console := loopback.Address(t)
-	d := &signOnDesk{T: t, dir: t.TempDir(), api: loopback.Address(t), admin: loopback.Address(t), console: "https://" + console}
-	if dir, err := os.MkdirTemp("/dev/shm", "pentad-sign-on"); err == nil { // a server ends if a busy disk stalls
-		d.dir = dir
-		t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	}
+	d := &signOnDesk{T: t, dir: memoryDir(t), api: loopback.Address(t), admin: loopback.Address(t), console: "https://" + console}
 	d.provider = signontest.Start(t, d.console+"/callback")
 	d.write("server.yaml", fmt.Sprintf(signOnServer, loopback.Address(t), loopback.Address(t), d.api, d.admin, console, d.provider.Issuer, d.provider.CA))
 	d.write("sso.pem", "\ufeff"+strings.ReplaceAll(d.provider.CA, "\n", "\r\n"))
@@ -89,6 +88,8 @@ func newSignOnDesk(t *testing.T) *signOnDesk {
 	d.browser.Jar, _ = cookiejar.New(nil)
 	d.browser.Timeout = 2 * time.Minute
 	d.browser.Transport.(*http.Transport).TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(d.read("certs/server/a/ca.pem")))
+
+	settleInParallel(t, d.admin)
 	d.prints("kubectl get --raw /readyz"+signOnAdmin, "^ok")
 	return d
 }
@@ -119,15 +120,13 @@ func (d *signOnDesk) command(line string) *exec.Cmd {
 // prints repeats a command until its output matches a pattern.
 func (d *signOnDesk) prints(line, pattern string) {
 	d.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(500 * time.Millisecond) {
+	await.Poll{Within: time.Minute, Every: 500 * time.Millisecond}.MustSucceed(d, line, func() error {
 		out, err := d.command(line).CombinedOutput()
 		if regexp.MustCompile(pattern).Match(out) {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			d.Fatalf("%s: got %v: %s, want %q", line, err, out, pattern)
-		}
-	}
+		return errors.Join(fmt.Errorf("got %s, want %q", out, pattern), err)
+	})
 }
 
 func (d *signOnDesk) grantRole() {
