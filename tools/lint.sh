@@ -18,13 +18,23 @@ mkdir -p .bin
 tools/new-code.sh >.bin/new-code.patch
 awk -f tools/sleeps.awk .bin/new-code.patch >&2
 
-# One run covers the files of all build tags, except process/planted/off.go, which only has a constant.
+# One run covers the files of Linux's build tags, except process/planted/off.go, which only has a constant.
 (cd tools && go build -o ../.bin/lint ./lint)
 .bin/lint -tags planted,e2e,mosn,dubbo ./...
 
 # Three of the standard linters have just checked all code, old and new. They are the slow ones, so they don't run a second time.
 golangci=$(tools/program.sh golangci-lint)
-GOGC=400 GOMEMLIMIT=3GiB "$golangci" run --disable govet,staticcheck,unused --new-from-patch .bin/new-code.patch ./...
+lint_new() { GOGC=400 GOMEMLIMIT=3GiB "$golangci" run --disable govet,staticcheck,unused --new-from-patch .bin/new-code.patch "$@"; }
+lint_new ./...
+
+# Files for other systems replace those for Linux, so their packages need runs of their own.
+directories() { xargs -n 1 dirname | sort -u | sed 's|^|./|'; }
+mapfile -t packages < <(git grep --untracked -l '^//go:build.* portable' -- '*.go' | directories)
+lint_new --build-tags portable --tests=false "${packages[@]}"
+for platform in darwin/arm64 windows/amd64; do
+	mapfile -t packages < <(git ls-files --cached --others --exclude-standard "*_${platform%/*}.go" | directories)
+	GOOS=${platform%/*} GOARCH=${platform#*/} lint_new --tests=false "${packages[@]}"
+done
 
 go test -count=1 -vet=off -run 'Walls|Breach' .
 # This module imports Pentad's packages, so it needs go mod tidy when they get a new dependency.

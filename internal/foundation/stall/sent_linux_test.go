@@ -29,7 +29,9 @@ func TestBytesInTheSendBufferCountOnlyWhenThePeerTakesThem(t *testing.T) {
 
 	var written uint64
 	for acked := uint64(0); acked >= written; acked, _ = conn.sent() {
-		near.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
+		if err := near.SetWriteDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
+			t.Fatal(err)
+		}
 		n, _ := near.Write(make([]byte, 16<<20))
 		written += uint64(n)
 	}
@@ -37,7 +39,7 @@ func TestBytesInTheSendBufferCountOnlyWhenThePeerTakesThem(t *testing.T) {
 	if _, err := io.CopyN(io.Discard, far, int64(written)); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) { // the polling interval
 		acked, inFlight := conn.sent()
 		if acked >= written && !inFlight {
 			return
