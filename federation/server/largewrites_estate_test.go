@@ -36,7 +36,7 @@ func (c trickleConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), 1000)])
 	if n == 1000 && c.on.Load() {
 		c.delayed.Add(1)
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // simulates the link's rate
 	}
 	return n, err
 }
@@ -79,7 +79,7 @@ func TestReadsContinueWhileALargeWriteCrossesSlowLinks(t *testing.T) {
 	replication.on.Store(true)
 	large := center("large", "hangzhou")
 	large.Annotations = map[string]string{"content": strings.Repeat("x", 200_000)}
-	go centers.Create(t.Context(), large, createOptions) // on a busy machine, the client may give up first
+	go func() { _, _ = centers.Create(t.Context(), large, createOptions) }() // on a busy machine, the client may give up first
 
 	for _, link := range []*trickle{&forwarding, &replication} {
 		eventually(t, "the transfer outlasts an attempt", patient, func() bool { return link.delayed.Load() > 30 })

@@ -38,17 +38,19 @@ func NewCommand() *cobra.Command {
 		Short: "Sign in at the identity provider, for pentad and kubectl",
 		Long: `Sign in at the identity provider that your kubeconfig names. pentad and kubectl then renew the token by themselves.
 
-With --server, --ca and --issuer, the command also writes a new kubeconfig for all servers. That file has no personal secret, so a team can share it.
+With --server, --ca and --issuer, the command also writes a new kubeconfig for all servers.
+That file has no personal secret, so a team can share it.
 
 While the provider is down, your personal certificate is the way in. See docs/guides/access/sign-on.md.`,
 		Example: `  pentad login --kubeconfig pentad.yaml --server hz-a.pentad.example:7402 --ca ca.pem --issuer https://sso.example/realms/bank
   pentad login --device`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			setup := []string{"server", "ca", "issuer", "issuer-ca", "client-id", "client-secret", "scopes", "listen"}
 			switch {
 			case o.credential:
 				return o.printCredential(cmd.Context(), cmd.OutOrStdout())
-			case slices.ContainsFunc([]string{"server", "ca", "issuer", "issuer-ca", "client-id", "client-secret", "scopes", "listen"}, cmd.Flags().Changed):
+			case slices.ContainsFunc(setup, cmd.Flags().Changed):
 				return o.first(cmd)
 			}
 			return o.again(cmd)

@@ -165,7 +165,8 @@ func writeMembership(out io.Writer, pages []page) {
 		}
 		fmt.Fprintln(out, "\nMEMBER\tROLE\tWANTED\tHEARD\tBEHIND\tLEVEL\tVERSION")
 		for _, m := range p.server.Members {
-			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", m.Name, m.Role, m.Wanted, overview.Heard(m.Heard), overview.Behind(m), m.Level, m.Version)
+			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
+				m.Name, m.Role, m.Wanted, overview.Heard(m.Heard), overview.Behind(m), m.Level, m.Version)
 		}
 		break
 	}

@@ -60,7 +60,8 @@ primary. See docs/guides/connect/stores/applications.md.`,
 	cmd.Flags().StringVar(&options.format, "format", "", "libpq, jdbc or hosts (default: it depends on the store's driver)")
 	cmd.Flags().StringVar(&options.database, "database", "", "the `name` of a database to put into the string")
 	cmd.Flags().StringVar(&options.user, "user", "", "the `name` of a user to put into the string")
-	cmd.Flags().BoolVar(&options.keepalives, "keepalives", false, "add TCP keepalives to the format libpq: use it for all clients but pgx; jdbc always has them")
+	cmd.Flags().BoolVar(&options.keepalives, "keepalives", false,
+		"add TCP keepalives to the format libpq: use it for all clients but pgx; jdbc always has them")
 	cmd.Flags().BoolVar(&shadow, "shadow", false, "print the string of the store's shadow, which takes the writes of load tests")
 	return cli.Read(cmd, func(cmd *cobra.Command, c *client.Client, args []string) (storeDSN, error) {
 		store, err := c.Stores().Get(cmd.Context(), args[0], metav1.GetOptions{})

@@ -35,8 +35,10 @@ func TestConnectionStringsFitTheDriver(t *testing.T) {
 	}{
 		{"patroni", dsnOptions{keepalives: true}, "postgresql://" + hosts + "/?target_session_attrs=read-write&connect_timeout=2" +
 			"&keepalives_idle=10&keepalives_interval=5&keepalives_count=3&tcp_user_timeout=25000"},
-		{"postgres", dsnOptions{"jdbc", "shop", "app", false}, "jdbc:postgresql://" + hosts + "/shop?targetServerType=primary&connectTimeout=2&tcpKeepAlive=true&user=app"},
-		{"mysql", dsnOptions{database: "shop"}, "jdbc:mariadb:sequential://" + hosts + "/shop?sessionVariables=sql_notes=@@read_only+1&connectTimeout=2000" +
+		{"postgres", dsnOptions{"jdbc", "shop", "app", false}, "jdbc:postgresql://" + hosts +
+			"/shop?targetServerType=primary&connectTimeout=2&tcpKeepAlive=true&user=app"},
+		{"mysql", dsnOptions{database: "shop"}, "jdbc:mariadb:sequential://" + hosts +
+			"/shop?sessionVariables=sql_notes=@@read_only+1&connectTimeout=2000" +
 			"&tcpKeepAlive=true&tcpKeepIdle=10&tcpKeepInterval=5&tcpKeepCount=3"},
 		{"quorum", dsnOptions{}, hosts},
 		{"mysql", dsnOptions{format: "libpq"}, `--format: "libpq" doesn't fit the driver mysql of store orders: use jdbc or hosts`},
