@@ -96,8 +96,8 @@ kind-guides() { on_kind "the package under systemd, and the tutorial with kind" 
 artifacts() {
 	local platforms=${PLATFORMS:-linux/$(go env GOARCH) darwin/arm64 windows/amd64} program
 	for program in rpm zip unzip; do need_program $program $program; done
-	step "building a release" make release VERSION="$(tools/version.sh)" PLATFORMS="$platforms" BIN="$scratch"
-	step "the files of the release" env PENTAD_RELEASE_DIR="$scratch/release" PLATFORMS="$platforms" \
+	step "building a release" make release VERSION="$(tools/version.sh)" PLATFORMS="$platforms" BIN=.bin/artifacts
+	step "the files of the release" env PENTAD_RELEASE_DIR="$PWD/.bin/artifacts/release" PLATFORMS="$platforms" \
 		go test -tags e2e -count 1 -v -vet=off -run TestRelease ./ops/package
 }
 

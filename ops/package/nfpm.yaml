@@ -32,6 +32,7 @@ scripts:
   preremove: ops/package/scripts/preremove.sh
 
 deb:
+  compression: gzip:6
   predepends: [passwd]
 rpm:
   buildhost: localhost # the same on every machine

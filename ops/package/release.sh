@@ -20,7 +20,9 @@ done
 helm=$(tools/helm.sh)
 syft=$(tools/program.sh syft)
 
-scratch=$(mktemp -d)
+# Syft refuses to read below /dev/shm, where TMPDIR may be.
+mkdir -p "$(dirname "$out")"
+scratch=$(mktemp -d "$out-XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 files=$scratch/release
 mkdir "$files"
@@ -30,7 +32,7 @@ arches=()
 for platform in "${platforms[@]}"; do
 	GOOS=${platform%/*} GOARCH=${platform#*/} build package | sed '/^created /d'
 	mv "$scratch"/package/pentad[-_]* "$files"
-	SYFT_CHECK_FOR_APP_UPDATE=false "$syft" scan --quiet "file:$scratch/package/pentad" --source-name pentad --source-version "$version" \
+	SYFT_CHECK_FOR_APP_UPDATE=false "$syft" scan "file:$scratch/package/pentad" --source-name pentad --source-version "$version" \
 		--output "spdx-json=$files/pentad-$version-${platform/\//-}.spdx.json"
 	[[ $platform != linux/* ]] || arches+=("${platform#*/}")
 done
@@ -45,6 +47,5 @@ fi
 (cd "$files" && sha256sum pentad* >SHA256SUMS)
 
 rm -rf "$out"
-mkdir -p "$(dirname "$out")"
 mv "$files" "$out"
 printf '%s\n' "$out"/*
