@@ -222,6 +222,7 @@ func upward(pkg, target string) string {
 // shared lists the packages that any package may import.
 var shared = []string{
 	"internal/foundation/await",
+	"internal/foundation/elide",
 	"internal/foundation/system",
 	"internal/foundation/yamlfile",
 	"process/planted",

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 const (
@@ -143,7 +145,7 @@ func (d *directory) merge() (map[string]*listing, error) {
 		return found, nil
 	}
 	if more := len(problems) - maxProblems; more > 0 {
-		problems = append(problems[:maxProblems], fmt.Sprintf("and %d more problems", more))
+		problems = append(problems[:maxProblems], elide.More(more)+" problems")
 	}
 	return found, errors.New(strings.Join(problems, "; "))
 }

@@ -12,6 +12,7 @@ import (
 
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // Parse reads a registry file. One mistake refuses the whole file. The error lists every wrong field, its value, and what would be
@@ -38,7 +39,7 @@ func Parse(data []byte) (*Registry, error) {
 		r.Services = append(r.Services, s)
 	}
 	if more := len(errs) - maxMistakes; more > 0 {
-		return nil, fmt.Errorf("%w, and %d more mistakes", errs[:maxMistakes].ToAggregate(), more)
+		return nil, fmt.Errorf("%w, %s mistakes", errs[:maxMistakes].ToAggregate(), elide.More(more))
 	}
 	if len(errs) > 0 {
 		return nil, errs.ToAggregate()

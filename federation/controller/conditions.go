@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/internal/conditions"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/registries"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 type (
@@ -193,7 +194,7 @@ func (l *leadership) failures() failures {
 func reportProposal(due []*intentpb.ReportedCondition) proposal {
 	why := fmt.Sprintf("%s %s: %s", due[0].GetKind(), due[0].GetName(), due[0].GetReason())
 	if len(due) > 1 {
-		why += fmt.Sprintf(", and %d more conditions", len(due)-1)
+		why += ", " + elide.More(len(due)-1) + " conditions"
 	}
 	return proposal{why: why, command: &intentpb.Command{
 		Operation: &intentpb.Command_SetConditions{SetConditions: &intentpb.SetConditions{Conditions: due}},

@@ -3,12 +3,12 @@ package controller
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 const (
@@ -190,10 +190,7 @@ func listed(clusters []trackedCluster) string {
 		names = append(names, c.name)
 	}
 	slices.Sort(names)
-	text := strings.Join(names[:min(len(names), shownNames)], ", ")
-	if more := len(names) - shownNames; more > 0 {
-		return fmt.Sprintf("clusters %s and %d more", text, more)
-	}
+	text := elide.List(names, shownNames)
 	if len(names) == 1 {
 		return "cluster " + text
 	}

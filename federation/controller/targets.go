@@ -1,11 +1,11 @@
 package controller
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -119,8 +119,5 @@ func (n *round) unreachableRelays(o *switchover.Switchover) (names []string) {
 }
 
 func few(all []string) string {
-	if more := len(all) - maxNamed; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), more)
-	}
-	return strings.Join(all, ", ")
+	return elide.List(all, maxNamed)
 }

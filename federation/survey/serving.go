@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // Serving says what relays can't give their data planes. It rests on the reports of the relays that a server is in contact with.
@@ -39,10 +40,7 @@ func ProblemReasons() []string {
 
 // Detail returns the message with the relays that report it.
 func (p Problem) Detail() string {
-	if len(p.Relays) > 1 {
-		return fmt.Sprintf("%s (relay %s and %d more)", p.Message, p.Relays[0], len(p.Relays)-1)
-	}
-	return fmt.Sprintf("%s (relay %s)", p.Message, strings.Join(p.Relays, ""))
+	return fmt.Sprintf("%s (relay %s)", p.Message, elide.List(p.Relays, 1))
 }
 
 // String is like Detail, and begins with the service.

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/federation/tiers"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // shown is how many names a sentence lists before it counts the rest.
@@ -251,8 +252,5 @@ func count(n int, noun string) string {
 
 // few lists names, but only some of a long list.
 func few(names []string) string {
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	return elide.List(names, shown)
 }

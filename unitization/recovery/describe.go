@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -65,10 +66,7 @@ func describeMoves(s *step) string {
 
 func few(names []string) string {
 	const most = 5
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return elide.List(names, most)
 }
 
 // notes returns what an approver should know besides the steps.

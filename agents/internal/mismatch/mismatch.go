@@ -9,10 +9,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // shown limits the items of a list in a message.
@@ -85,11 +85,7 @@ func Nearest(wanted string, names iter.Seq[string]) string {
 	for _, c := range best {
 		quoted = append(quoted, fmt.Sprintf("%.80q", c.name))
 	}
-	text := cmp.Or(strings.Join(quoted, ", "), "none")
-	if total > shown {
-		text += fmt.Sprintf(" and %d more", total-shown)
-	}
-	return text
+	return cmp.Or(elide.Join(quoted, total), "none")
 }
 
 // similarity counts the equal bytes at the start and at the end, ignoring the case of ASCII letters. One typo leaves most of them equal.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/dev/drill/oracle"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // JSON writes the report for programs.
@@ -154,7 +155,7 @@ func finding(b *strings.Builder, f oracle.Finding, no string) {
 		fmt.Fprintf(b, "         - %s\n", example)
 	}
 	if more := f.Violations - len(f.Examples); more > 0 {
-		fmt.Fprintf(b, "         - and %d more\n", more)
+		fmt.Fprintf(b, "         - %s\n", elide.More(more))
 	}
 }
 

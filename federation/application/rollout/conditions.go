@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // Types of conditions beside Ready, as kstatus defines them.
@@ -187,10 +188,7 @@ func join(separator string, parts ...string) string {
 }
 
 func list(names []string) string {
-	if len(names) > maxNames {
-		return fmt.Sprintf("%s and %d more", list(names[:maxNames]), len(names)-maxNames)
-	}
-	return strings.Join(names, ", ")
+	return elide.List(names, maxNames)
 }
 
 func shorten(text string) string {

@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 const (
@@ -69,7 +70,7 @@ func few(lines []string) []string {
 	if len(lines) <= shown {
 		return lines
 	}
-	return append(lines[:shown:shown], fmt.Sprintf("and %d more", len(lines)-shown))
+	return append(lines[:shown:shown], elide.More(len(lines)-shown))
 }
 
 // refused lists servers that reach each other, but refuse each other's connections. Only an operator can repair that, and a

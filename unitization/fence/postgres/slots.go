@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -339,8 +340,5 @@ func checkFailoverSlots(v *verdict, own, source slots, settings map[string]strin
 
 // some returns the first names of a list, for people.
 func some(names []string) string {
-	if len(names) > 5 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:5], ", "), len(names)-5)
-	}
-	return strings.Join(names, ", ")
+	return elide.List(names, 5)
 }

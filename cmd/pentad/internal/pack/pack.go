@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/manifest"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/process"
 )
 
@@ -60,7 +61,7 @@ func prepare(documents []Document, o options, warn func(format string, args ...a
 // Refuse returns a usage error with the first problems, one on each line.
 func Refuse(problems []error) error {
 	if more := len(problems) - shownProblems; more > 0 {
-		problems = append(problems[:shownProblems], fmt.Errorf("and %d more", more))
+		problems = append(problems[:shownProblems], errors.New(elide.More(more)))
 	}
 	return process.Usagef("%w", errors.Join(problems...))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/internal/foundation/printable"
 )
 
@@ -40,10 +41,7 @@ func Printed(r rune) rune { return printable.Rune(r) }
 
 // Few lists names, but only some of a long list.
 func Few(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return elide.List(names, most)
 }
 
 // Section writes a table after an empty line. Without rows it writes nothing.

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/process"
 )
 
@@ -94,7 +95,7 @@ func writeServices(out io.Writer, all *answers.Services, query client.ServiceQue
 			troubled++
 			problems = s.Problems[0].Message
 			if n > 1 {
-				problems += fmt.Sprintf(" (and %d more)", n-1)
+				problems += " (" + elide.More(n-1) + ")"
 			}
 		}
 		rows = append(rows, []string{

@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/internal/presentation/interpret"
 )
 
@@ -219,7 +220,7 @@ func writeEndpoints(out io.Writer, s *answers.Service) error {
 		return err
 	}
 	if more := s.Total - len(s.Endpoints); more > 0 {
-		fmt.Fprintf(out, "… and %d more endpoints: pentad service show %s --all\n", more, s.Name)
+		fmt.Fprintf(out, "… %s endpoints: pentad service show %s --all\n", elide.More(more), s.Name)
 	}
 	return nil
 }

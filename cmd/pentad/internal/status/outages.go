@@ -9,6 +9,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/internal/control/overview"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // writeOutages writes which users can't write and which services fail, since when, and what to do.
@@ -46,7 +47,7 @@ func writeOutageGroup(out io.Writer, heading string, g overview.Group, now time.
 		plain.Line(out, "  - %s: %s", o.Subject(), o.Message)
 	}
 	if g.More > 0 {
-		fmt.Fprintf(out, "  - and %d more: -o json lists all\n", g.More)
+		fmt.Fprintf(out, "  - %s: -o json lists all\n", elide.More(g.More))
 	}
 	for _, remedy := range g.Remedies {
 		plain.Line(out, "  => %s", remedy)

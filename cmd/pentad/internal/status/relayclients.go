@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/xds-relay/serve"
 )
@@ -201,10 +202,7 @@ func writeRelayClients(out io.Writer, clients []relayClient, now time.Time) erro
 // refusedNames lists some of the resources in a refused response.
 func refusedNames(n *serve.Nack) string {
 	shown := n.Names[:min(len(n.Names), 3)]
-	if more := n.Total - len(shown); more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), more)
-	}
-	return strings.Join(shown, ", ")
+	return elide.Join(shown, n.Total)
 }
 
 // requestedOf says how many resources of a type a data plane requests.

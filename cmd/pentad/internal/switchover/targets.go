@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/store"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // shownCells limits the table of target cells. The worst come first.
@@ -29,7 +30,7 @@ func writeAllChecks(out io.Writer, s *v1alpha1.Switchover, e *client.Explanation
 	}
 	_ = plain.Section(out, []string{"TARGET CELL", "SERVICE", "READY NOW", "CALLS/S", "CAPACITY", "CHECK"}, rows)
 	if more := len(e.Targets) - len(shown); more > 0 {
-		plain.Line(out, "and %d more: see `pentad switchover explain %s -o yaml`", more, s.Name)
+		plain.Line(out, "%s: see `pentad switchover explain %s -o yaml`", elide.More(more), s.Name)
 	}
 	for _, t := range shown {
 		for _, problem := range t.Problems {
@@ -63,7 +64,7 @@ func writeTargetWorkloads(out io.Writer, s *v1alpha1.Switchover, all []answers.T
 	}
 	_ = plain.Section(out, []string{"TARGET CELL", "CLUSTER", "APPLICATION", "WORKLOAD", "RELEASE", "READY", "NEEDED", "STATE"}, rows)
 	if more := len(all) - len(rows); more > 0 {
-		plain.Line(out, "and %d more: see `pentad switchover explain %s -o yaml`", more, s.Name)
+		plain.Line(out, "%s: see `pentad switchover explain %s -o yaml`", elide.More(more), s.Name)
 	}
 	switch {
 	case len(all) == 0 || all[0].Waits == "" || s.Status.Phase != v1alpha1.PhasePlanned:

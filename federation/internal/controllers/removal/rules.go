@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/internal/foundation/elide"
 )
 
 // grace is how long the objects of a deleted Application stay, so that an operator can undo a mistake.
@@ -143,10 +144,7 @@ func deletedAgain(lookup v1alpha1.Lookup, r *v1alpha1.Removal, cluster string, n
 
 func few(clusters []string) string {
 	const most = 5
-	if len(clusters) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(clusters[:most], ", "), len(clusters)-most)
-	}
-	return strings.Join(clusters, ", ")
+	return elide.List(clusters, most)
 }
 
 // keyOf returns the key of the agents' reports about a Removal.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -31,10 +32,7 @@ func Some(names []string) string {
 	for _, name := range names[:min(len(names), most)] {
 		quoted = append(quoted, fmt.Sprintf("%.80q", name))
 	}
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
-	}
-	return strings.Join(quoted, ", ")
+	return elide.Join(quoted, len(names))
 }
 
 // ParseVersion reads a text such as "10.11.19-MariaDB-0+deb12u1". Missing numbers are 0.
