@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/control/overview"
 )
 
 // Summarizer returns what pentad status concludes from the servers that answered. It must be pure.
@@ -25,23 +26,12 @@ type Summarizer func([]*server.Status) Summary
 type Summary struct {
 	// Best is the best informed server, or nil if none answered.
 	Best     *server.Status
-	Verdicts []Verdict
+	Verdicts []overview.Verdict
 	Outages  answers.Outages
 	// Live are the clusters whose agents have recently contacted a server.
 	Live []server.ClusterStatus
 	// Text is what the command prints.
 	Text string
-}
-
-// Verdict says whether the servers of one Raft cluster accept writes: yes, no or unknown.
-type Verdict struct {
-	Cluster         string
-	Servers         []string
-	Writes, Message string
-	// Missing means that the leader can't count on every voter.
-	Missing bool
-	// Stalled means that commits wait for voters whose logs are behind.
-	Stalled bool
 }
 
 // estate has the facts about an estate.

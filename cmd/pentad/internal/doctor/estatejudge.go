@@ -125,7 +125,7 @@ func (r *report) quorum(s Summary) {
 			t.add(failed, v.Message, see("a-server-is-slow"))
 		case v.Writes != "yes":
 			t.add(unknown, v.Message, "try again, with the leader in the kubeconfig")
-		case v.Missing:
+		case v.Missing():
 			t.add(warning, v.Message, see("a-voter-is-missing"))
 		default:
 			t.ok("%s", v.Message)

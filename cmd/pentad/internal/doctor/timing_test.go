@@ -48,7 +48,7 @@ func TestSettingsForADistanceAreJudgedTogether(t *testing.T) {
 
 func TestStalledCommitsFail(t *testing.T) {
 	var r report
-	r.quorum(Summary{Verdicts: []Verdict{{Writes: "unknown", Stalled: true}}})
+	r.quorum(Summary{Verdicts: []overview.Verdict{{Writes: "unknown", Stalled: true}}})
 	if r.Result != failed {
 		t.Errorf("got %+v, want a failure", r)
 	}

@@ -16,11 +16,7 @@ func Summarize(answered []*server.Status) doctor.Summary {
 	var text strings.Builder
 	_ = showStatus(&text, pages) // a Builder never fails
 	summary := doctor.Summary{Best: bestInformed(pages), Outages: serverPages(pages).Outages(), Text: text.String()}
-	for _, v := range serverPages(pages).Verdicts() {
-		summary.Verdicts = append(summary.Verdicts, doctor.Verdict{
-			Cluster: v.Cluster, Servers: v.Servers, Writes: v.Writes, Message: v.Message, Missing: v.Missing(), Stalled: v.Stalled,
-		})
-	}
+	summary.Verdicts = serverPages(pages).Verdicts()
 	for _, c := range serverPages(pages).Clusters() {
 		if c.HeardBy > 0 {
 			summary.Live = append(summary.Live, c.Newest)
