@@ -25,6 +25,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 )
@@ -281,14 +282,7 @@ func get(t *testing.T, url string) (int, []byte) {
 	return response.StatusCode, body
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s within two minutes", what)
-		}
-	}
-}
+var eventually = await.Poll{Within: 2 * time.Minute, Every: 5 * time.Millisecond}.Must
 
 func check(t *testing.T, errs ...error) {
 	t.Helper()

@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/xds-relay/render"
@@ -101,10 +102,9 @@ func portsOf(t *testing.T, bodies ...*anypb.Any) string {
 
 func eventually(t testing.TB, want string, got func() string) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); got() != want; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("got %q, want %q", got(), want)
-		}
+	poll := await.Poll{Within: 2 * time.Minute, Every: 5 * time.Millisecond}
+	if !poll.True(func() bool { return got() == want }) {
+		t.Fatalf("got %q, want %q", got(), want)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 )
 
@@ -81,17 +82,11 @@ func validator(_ feed.ID, r *feed.Record) error { return model.Check(r.Kind, r.K
 
 // until waits until good returns true.
 func (h *holder) until(what string, good func() bool) error {
-	deadline := time.After(soon)
-	for {
-		if good() {
-			return nil
-		}
-		select {
-		case <-time.After(2 * time.Millisecond):
-		case <-deadline:
-			return fmt.Errorf("%s: after %s no %s: shows %v at %s", h.peer.Name, soon, what, h.shown(), h.position())
-		}
+	poll := await.Poll{Within: soon, Every: 2 * time.Millisecond}
+	if !poll.True(good) {
+		return fmt.Errorf("%s: after %s no %s: shows %v at %s", h.peer.Name, soon, what, h.shown(), h.position())
 	}
+	return nil
 }
 
 // shows waits until the feed of the source has exactly these services.

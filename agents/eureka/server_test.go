@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/conformance"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 )
@@ -73,14 +74,7 @@ func (s *server) kill() {
 	}
 }
 
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = await.Poll{Within: 5 * time.Minute, Every: 50 * time.Millisecond}.Must
 
 func (s *server) setPassword(t testing.TB, user, password string) {
 	if err := os.WriteFile(filepath.Join(s.users, user), []byte(password), 0o600); err != nil {

@@ -18,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/wait"
 	dynamicfake "k8s.io/client-go/dynamic/fake"
 	corefake "k8s.io/client-go/kubernetes/fake"
 	metadatafake "k8s.io/client-go/metadata/fake"
@@ -29,6 +28,7 @@ import (
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // site runs a Source with client-go's fake of an API server. It is also the source of services, the intent, the other clusters and the sink.
@@ -110,9 +110,8 @@ func (s *site) Apply(changes []feed.Change) error {
 // until waits until got returns a text with want in it.
 func (s *site) until(want string, got func() string) {
 	s.Helper()
-	if wait.PollUntilContextTimeout(s.Context(), 5*time.Millisecond, 2*time.Minute, true, func(context.Context) (bool, error) {
-		return strings.Contains(got(), want), nil
-	}) != nil {
+	poll := await.Poll{Within: 2 * time.Minute, Every: 5 * time.Millisecond}
+	if !poll.True(func() bool { return strings.Contains(got(), want) }) {
 		s.Fatalf("got %s, want %s", got(), want)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"pentad.dev/pentad/agents/imports/importstest"
 	"pentad.dev/pentad/agents/kubernetes"
 	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // cluster is a Kubernetes cluster whose API server is client-go's fake.
@@ -126,11 +127,7 @@ func (c *cluster) has(namespace string) string {
 
 func (c *cluster) eventually(what string, is func() bool) {
 	c.Helper()
-	for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.Fatalf("not within a minute: %s", what)
-		}
-	}
+	await.Poll{Within: time.Minute, Every: 5 * time.Millisecond}.Must(c, what, is)
 }
 
 func (c *cluster) becomes(namespace, want string) {

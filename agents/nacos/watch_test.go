@@ -24,6 +24,7 @@ import (
 	"pentad.dev/pentad/agents/registry/remote"
 	"pentad.dev/pentad/agents/source"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/suite"
 )
 
@@ -222,14 +223,7 @@ func (o *observer) now() (string, bool) {
 	return strings.Join(all, " "), o.complete
 }
 
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = await.Poll{Within: 2 * time.Minute, Every: 20 * time.Millisecond}.Must
 
 func TestAllPagesAreReadAndOnlyImportedServicesAreSubscribed(t *testing.T) {
 	s := &script{services: []string{"a1", "b", "a2", "c", "a3"}}

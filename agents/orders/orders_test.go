@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -278,11 +279,4 @@ func check(t *testing.T, errs ...error) {
 	}
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(soon); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s within %s", what, soon)
-		}
-	}
-}
+var eventually = await.Poll{Within: soon, Every: time.Millisecond}.Must

@@ -23,6 +23,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/outbound"
@@ -238,10 +239,9 @@ func (m *member) write(name, content string) {
 // until waits until the text of get's result contains want.
 func (m *member) until(want string, get func() any) {
 	m.Helper()
-	for end := time.Now().Add(soon); !strings.Contains(fmt.Sprint(get()), want); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			m.Fatalf("got %v, want %q", get(), want)
-		}
+	poll := await.Poll{Within: soon, Every: 2 * time.Millisecond}
+	if !poll.True(func() bool { return strings.Contains(fmt.Sprint(get()), want) }) {
+		m.Fatalf("got %v, want %q", get(), want)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"pentad.dev/pentad/agents/registry/dubbo/dubbotest"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 )
@@ -132,14 +133,7 @@ func (s *server) await(t testing.TB) {
 	must(t, err)
 }
 
-func waitFor(condition func() bool) bool {
-	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			return false
-		}
-	}
-	return true
-}
+var waitFor = await.Poll{Within: 2 * time.Minute, Every: 50 * time.Millisecond}.True
 
 // metric returns a value of the command mntr, or an empty string if the server isn't ready.
 func (s *server) metric(name string) string {

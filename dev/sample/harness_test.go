@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 )
@@ -35,14 +36,7 @@ func startServer(t *testing.T) (cfg ServerConfig, stop func()) {
 const patience = time.Minute
 
 // until waits for a condition.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for limit := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatalf("no %s after %s", what, patience)
-		}
-	}
-}
+var until = await.Poll{Within: patience, Every: 5 * time.Millisecond}.Must
 
 func run(t *testing.T, r interface{ Run(context.Context) error }) (stop func()) {
 	t.Helper()

@@ -20,6 +20,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/suite"
 )
 
@@ -63,12 +64,7 @@ func must(t testing.TB, err error) {
 // until repeats try until it succeeds.
 func until(t testing.TB, try func() error) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		if err := try(); err == nil || time.Since(began) > patience {
-			must(t, err)
-			return
-		}
-	}
+	must(t, await.Poll{Within: patience, Every: 50 * time.Millisecond}.Try(try))
 }
 
 // fileOf returns the file that an environment variable names.

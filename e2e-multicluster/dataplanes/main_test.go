@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/klog/v2"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/xds-relay/bootstrap/ipv4"
 )
@@ -46,15 +47,4 @@ func executable(t testing.TB, variable string) string {
 }
 
 // until tries until it succeeds.
-func until(t testing.TB, what string, try func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(lookEach) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %s: %v", what, patience, err)
-		}
-	}
-}
+var until = await.Poll{Within: patience, Every: lookEach}.MustSucceed

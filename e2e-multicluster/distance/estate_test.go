@@ -25,6 +25,7 @@ import (
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/sample/record"
 	"pentad.dev/pentad/e2e-multicluster/netns"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 )
@@ -265,13 +266,7 @@ func (e *estate) must(err error) {
 // eventually repeats a check until it succeeds, and returns how long that took.
 func (e *estate) eventually(what string, within time.Duration, check func() error) time.Duration {
 	e.Helper()
-	for began := time.Now(); ; time.Sleep(250 * time.Millisecond) { // the polling interval
-		err := check()
-		if err == nil {
-			return time.Since(began).Round(time.Millisecond)
-		}
-		if time.Since(began) > within {
-			e.Fatalf("%s: not within %s: %v", what, within, err)
-		}
-	}
+	began := time.Now()
+	await.Poll{Within: within, Every: 250 * time.Millisecond}.MustSucceed(e, what, check)
+	return time.Since(began).Round(time.Millisecond)
 }

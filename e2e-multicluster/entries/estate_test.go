@@ -28,6 +28,7 @@ import (
 	"pentad.dev/pentad/e2e-multicluster/bind"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
@@ -220,16 +221,15 @@ func (e *estate) shows(command, pattern string) {
 // until repeats try until it returns nil, and shows its error from time to time.
 func (e *estate) until(what string, try func() error) {
 	e.Helper()
-	began, told := time.Now(), time.Now()
-	for err := try(); err != nil; err = try() {
-		if time.Since(began) > patience {
-			e.Fatalf("waited in vain until %s: %v", what, err)
-		} else if time.Since(told) > 20*time.Second {
+	told := time.Now()
+	await.Poll{Within: patience, Every: time.Second}.MustSucceed(e, what, func() error {
+		err := try()
+		if err != nil && time.Since(told) > 20*time.Second {
 			told = time.Now()
 			e.Logf("waiting until %s: %v", what, err)
 		}
-		time.Sleep(time.Second)
-	}
+		return err
+	})
 }
 
 func expect(ok bool, got any) error {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // pollEvery is between two looks at servers.
@@ -16,17 +18,10 @@ const pollEvery = 50 * time.Millisecond
 
 // Until looks again and again until a look is without error; its last error is that of the wait.
 func Until(ctx context.Context, what string, look func(context.Context) error) error {
-	for {
-		err := look(ctx)
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%s: %w (%w)", what, err, ctx.Err())
-		case <-time.After(pollEvery):
-		}
+	if err := await.Until(ctx, pollEvery, look); err != nil {
+		return fmt.Errorf("%s: %w (%w)", what, err, ctx.Err())
 	}
+	return nil
 }
 
 // errNoLeader says that no server leads.

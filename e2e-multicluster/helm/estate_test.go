@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/e2e-multicluster/kube"
 	"pentad.dev/pentad/e2e-multicluster/kube/providers"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/internal/tooling/image"
 	"pentad.dev/pentad/process/suite"
 )
@@ -102,15 +103,8 @@ func (e *estate) until(what string, check func(context.Context) error) {
 	e.Helper()
 	ctx, cancel := context.WithTimeout(e.Context(), patience)
 	defer cancel()
-	for began := time.Now(); ; time.Sleep(time.Second) {
-		err := check(ctx)
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience-10*time.Second {
-			e.Fatalf("waiting for %s: %v", what, err)
-		}
-	}
+
+	await.Poll{Within: patience - 10*time.Second, Every: time.Second}.MustSucceed(e, what, func() error { return check(ctx) })
 }
 
 // sh runs a script with the variables that the guide uses, and returns its output.

@@ -23,6 +23,8 @@ import (
 	"k8s.io/client-go/restmapper"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/remotecommand"
+
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // look is how often waiting functions look again.
@@ -132,19 +134,10 @@ func (a *Access) client(ctx context.Context, object *unstructured.Unstructured) 
 
 // Until calls f until it succeeds. When ctx ends first, the error has both causes.
 func Until(ctx context.Context, f func() error) error {
-	ticker := time.NewTicker(look)
-	defer ticker.Stop()
-	for {
-		err := f()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		}
+	if err := await.Until(ctx, look, func(context.Context) error { return f() }); err != nil {
+		return errors.Join(ctx.Err(), err)
 	}
+	return nil
 }
 
 // WaitDeployment waits until as many pods of a Deployment's current version are ready as it declares.

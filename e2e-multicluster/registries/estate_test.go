@@ -34,6 +34,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/xds-relay/bootstrap"
@@ -127,17 +128,11 @@ func (e *estate) must(err error) {
 // until tries until it succeeds.
 func (e *estate) until(what string, try func(context.Context) error) {
 	e.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(lookEach) {
+	await.Poll{Within: patience, Every: lookEach}.MustSucceed(e, what, func() error {
 		ctx, cancel := context.WithTimeout(e.Context(), 5*time.Second)
-		err := try(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			e.Fatalf("%s: not within %s: %v", what, patience, err)
-		}
-	}
+		defer cancel()
+		return try(ctx)
+	})
 }
 
 // apply applies a Registry. It repeats the call, because a new estate needs a moment to reach the level of the kind.

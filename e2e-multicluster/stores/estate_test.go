@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/unitization/keeper"
 	"pentad.dev/pentad/unitization/keeper/link"
@@ -157,11 +158,10 @@ func (e *estate) must(err error) {
 
 func (e *estate) until(what string, done func() bool) {
 	e.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(500 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			out, _ := e.run("store", "show", e.name)
-			e.Fatalf("waited in vain until %s:\n%s", what, out)
-		}
+	poll := await.Poll{Within: patience, Every: 500 * time.Millisecond}
+	if !poll.True(done) {
+		out, _ := e.run("store", "show", e.name)
+		e.Fatalf("waited in vain until %s:\n%s", what, out)
 	}
 }
 

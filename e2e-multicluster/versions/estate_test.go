@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/e2e-multicluster/released"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 const (
@@ -118,19 +119,16 @@ func (e *estate) until(what string, try func(context.Context) error) {
 	e.Helper()
 	ctx, cancel := context.WithTimeout(e.Context(), patience)
 	defer cancel()
-	for {
+
+	err := await.Until(ctx, lookEach, func(ctx context.Context) error {
 		err := try(ctx)
-		if err == nil {
-			return
-		}
-		if e.ended.Load() {
+		if err != nil && e.ended.Load() {
 			e.Fatalf("%s: %v", what, err)
 		}
-		select {
-		case <-ctx.Done():
-			e.Fatalf("%s: not within %s: %v", what, patience, err)
-		case <-time.After(lookEach):
-		}
+		return err
+	})
+	if err != nil {
+		e.Fatalf("%s: not within %s: %v", what, patience, err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 )
 
@@ -256,14 +257,7 @@ func (c *cluster) put(key, value string, not ...*member) (leader *member, index 
 const limit = 2 * time.Minute
 
 // eventually waits for a condition that must become true.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(limit); !cond(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
-}
+var eventually = await.Poll{Within: limit, Every: 2 * time.Millisecond}.Must
 
 func timeout(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), d)

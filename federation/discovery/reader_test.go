@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // feeds holds feeds that a test writes.
@@ -86,14 +87,7 @@ func run(t *testing.T, cfg discovery.Config) (*discovery.Reader, <-chan discover
 	return r, updates
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 2 minutes: %s", what)
-		}
-	}
-}
+var eventually = await.Poll{Within: 2 * time.Minute, Every: 5 * time.Millisecond}.Must
 
 func services(r *discovery.Reader) (names []string) {
 	r.Read(func(c *catalog.Catalog) { names = c.Names() })

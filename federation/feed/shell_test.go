@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"pentad.dev/pentad/federation/feed/feedpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 )
 
@@ -77,15 +78,7 @@ func run(t *testing.T, f func(context.Context) error) {
 	t.Cleanup(func() { cancel(); <-done })
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		if ok() {
-			return
-		}
-	}
-	t.Fatal("never: " + what)
-}
+var eventually = await.Poll{Within: time.Minute, Every: time.Millisecond}.Must
 
 func peersOf(servers ...*server) (peers []Peer) {
 	for i, s := range servers {

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/process/loopback"
@@ -232,9 +233,5 @@ func check(t testing.TB, err error) {
 
 func eventually(t testing.TB, what string, within time.Duration, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(within); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s within %s", what, within)
-		}
-	}
+	await.Poll{Within: within, Every: time.Millisecond}.Must(t, what, ok)
 }

@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/peering"
 	"pentad.dev/pentad/unitization/keeper/link"
@@ -127,11 +128,7 @@ func (e *estate) forwarder() (f *Forwarder, stop func()) {
 
 func (e *estate) eventually(what string, holds func() bool) {
 	e.Helper()
-	for began := time.Now(); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Since(began) > patience {
-			e.Fatalf("timed out waiting until %s", what)
-		}
-	}
+	await.Poll{Within: patience, Every: 2 * time.Millisecond}.Must(e, what, holds)
 }
 
 // site is a member. Its database sends the member's name, and then echoes its input. Its keeper reports the role that the test sets.

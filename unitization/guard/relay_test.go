@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/unitization/permit/stream"
@@ -130,12 +131,7 @@ const patience = time.Minute
 func eventually(t testing.TB, what string, so func() bool) time.Duration {
 	t.Helper()
 	begun := time.Now()
-	for !so() {
-		if time.Since(begun) > patience {
-			t.Fatalf("not within %s: %s", patience, what)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	await.Poll{Within: patience, Every: time.Millisecond}.Must(t, what, so)
 	return time.Since(begun)
 }
 

@@ -27,6 +27,7 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
@@ -71,16 +72,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func eventually(t *testing.T, what string, try func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
+var eventually = await.Poll{Within: patience, Every: 50 * time.Millisecond}.MustSucceed
 
 // estate stands for the servers and the agent of a store with two real members.
 type estate struct {

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/xds-relay/bootstrap/ipv4"
 	"pentad.dev/pentad/xds-relay/render"
@@ -162,12 +163,7 @@ func notTakenBack(t testing.TB, f faults) error {
 }
 
 func within(limit time.Duration, what func() bool) bool {
-	for end := time.Now().Add(limit); !what(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
+	return await.Poll{Within: limit, Every: time.Millisecond}.True(what)
 }
 
 // TestGRPCClientIsAnsweredInAnyCase lets a client fail over to a relay that never catches up.

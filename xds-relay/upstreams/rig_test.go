@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/peering"
 	"pentad.dev/pentad/xds-relay/serve"
@@ -39,14 +40,9 @@ func must[T any](value T, err error) T {
 // until waits until get returns want.
 func until[T comparable](t testing.TB, what string, want T, get func() T) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(2 * time.Millisecond) {
-		got := get()
-		if got == want {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: got %v, want %v", what, got, want)
-		}
+	poll := await.Poll{Within: time.Minute, Every: 2 * time.Millisecond}
+	if !poll.True(func() bool { return get() == want }) {
+		t.Fatalf("%s: got %v, want %v", what, get(), want)
 	}
 }
 

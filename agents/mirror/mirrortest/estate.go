@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // Estate is what a federation server holds. The centers hz-a and hz-b are in the region hz, and sh-a is in sh. Each has a cluster with the
@@ -124,11 +125,7 @@ func Write(t testing.TB, log *feed.Log, changes ...feed.Change) {
 // Eventually waits until a condition is true.
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited two minutes for %s", what)
-		}
-	}
+	await.Poll{Within: 2 * time.Minute, Every: 5 * time.Millisecond}.Must(t, what, ok)
 }
 
 func check(t testing.TB, err error) {

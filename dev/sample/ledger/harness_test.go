@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/dev/sample/ledger/ledgerpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/unitization/fence/webhook"
 	"pentad.dev/pentad/unitization/permit"
@@ -220,11 +221,4 @@ func check(t testing.TB, errs ...error) {
 	}
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(soon); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s within %s", what, soon)
-		}
-	}
-}
+var eventually = await.Poll{Within: soon, Every: 2 * time.Millisecond}.Must

@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/e2e-multicluster/netns"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 const patience = time.Minute
@@ -81,17 +82,7 @@ func (l *lab) run() {
 
 func (l *lab) until(what string, f func() error) {
 	l.Helper()
-	ctx, cancel := context.WithTimeout(l.Context(), patience)
-	defer cancel()
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		if !sleep(ctx, 10*time.Millisecond) {
-			l.Fatalf("%s: %v", what, err)
-		}
-	}
+	await.Poll{Within: patience, Every: 10 * time.Millisecond}.MustSucceed(l, what, f)
 }
 
 // create creates a pod that is bound to the node. Its specification is YAML.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
@@ -271,13 +272,5 @@ func must(t testing.TB, err error) {
 
 func eventually(t testing.TB, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after %s: %v", patience, err)
-		}
-	}
+	await.Poll{Within: patience, Every: 200 * time.Millisecond}.MustSucceed(t, "success", try)
 }

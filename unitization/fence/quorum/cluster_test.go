@@ -5,7 +5,6 @@ package quorum
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -24,6 +23,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/process/suite"
 	"pentad.dev/pentad/unitization/fence"
@@ -295,13 +295,5 @@ func within(t testing.TB, limit time.Duration) context.Context {
 
 func eventually(t testing.TB, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(fmt.Errorf("after %s: %w", patience, err))
-		}
-	}
+	await.Poll{Within: patience, Every: 20 * time.Millisecond}.MustSucceed(t, "success", try)
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/suite"
 )
 
@@ -198,11 +199,7 @@ func (m *machine) exit(exit <-chan Exit) Exit {
 
 func (m *machine) eventually(what string, holds func() bool) {
 	m.Helper()
-	for began := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > patience {
-			m.Fatalf("timed out waiting until %s", what)
-		}
-	}
+	await.Poll{Within: patience, Every: 5 * time.Millisecond}.Must(m, what, holds)
 }
 
 func (m *machine) serverLives() bool { return len(m.holders(serverLock)) > 0 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 )
@@ -124,11 +125,6 @@ func (g *guard) set(change func(*guard)) {
 func eventually(t testing.TB, what string, within time.Duration, is func() bool) time.Duration {
 	t.Helper()
 	begun := time.Now()
-	for !is() {
-		if time.Since(begun) > within {
-			t.Fatalf("%s: not within %s", what, within)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	await.Poll{Within: within, Every: time.Millisecond}.Must(t, what, is)
 	return time.Since(begun)
 }
