@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/process/suite"
 )
 
 // armedEstate is an estate with a RecoveryPlan that leaves hangzhou.
@@ -153,6 +154,7 @@ func (e *armedEstate) writesAt(want string) {
 }
 
 func TestDrillsLeaveAndReturnByThemselves(t *testing.T) {
+	suite.Long(t)
 	drill := &v1alpha1.RecoveryDrill{
 		Schedule: "* * * * *", Stay: &metav1.Duration{Duration: 70 * time.Second}, Checks: []v1alpha1.ShiftCheck{{MaxErrorPercent: &v1alpha1.Decimal{Text: "2"}}},
 	}

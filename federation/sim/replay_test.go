@@ -16,6 +16,7 @@ import (
 // A run that found something is saved, and the file is enough to find it again.
 func TestAKeptRunIsRunAgain(t *testing.T) {
 	suite.NoRace(t, "TestSimulation runs the same code under the race detector")
+	suite.Long(t)
 	p, _ := planted("reads at any server")
 	t.Setenv(keepEnv, t.TempDir())
 	var found outcomeOf

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/process/suite"
 )
 
 // silentFor is the shortest that a plan may declare. A fault that lasts for tooLong would fire a trigger that mistook it for a death.
@@ -63,6 +64,7 @@ func together(all ...func()) func() {
 }
 
 func TestOnlyADeathFiresATrigger(t *testing.T) {
+	suite.Long(t)
 	withPlan(t, false, triggered(v1alpha1.TriggerPropose), func(e *armedEstate) {
 		hz, sh, rest := e.hostsWith("hz-"), e.hostsWith("sh-"), e.hostsWith("sh-", "sz-")
 		faults := []struct {

@@ -1,8 +1,8 @@
 // Package suite lets a test say, in its first lines, in which run it takes part and what it needs of the machine.
 //
-//   - make test runs every test but the searches for planted bugs.
-//   - make test RACE=1 runs every test once: concurrent code under the race detector, and without it the tests that call SingleThreaded,
-//     NoRace or Planted, and the packages that call SingleThreadedPackage.
+//   - make test runs every test but those that call Long or Planted. It sets -short, so some tests try fewer cases.
+//   - make test RACE=1 runs every test once and in full: concurrent code under the race detector, and without it the tests that call
+//     SingleThreaded, NoRace or Planted, and the packages that call SingleThreadedPackage.
 //   - make soak runs the long form of tests that have one.
 package suite
 
@@ -60,6 +60,14 @@ func Planted(t testing.TB) {
 		t.Skip("looks for planted bugs: runs with -tags planted, as in make test RACE=1")
 	case RaceDetector:
 		t.Skip("looks for planted bugs: runs without the race detector")
+	}
+}
+
+// Long skips a test that computes for long if the flag -short is set, as in make test. The suites of make verify run it.
+func Long(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("computes for long: runs without -short, as in make test FULL=1 and make verify")
 	}
 }
 

@@ -132,6 +132,11 @@ func TestEveryScenarioKeepsItsInvariants(t *testing.T) {
 	}
 	total, steps := 0, 0
 	for _, c := range list {
+		limit := limit
+		if testing.Short() && !c.liveness { // the check of liveness needs all worlds
+			limit = 20_000
+		}
+
 		r := explore(c, limit)
 		total, steps = total+r.states, steps+r.steps
 		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%s\n", c.name, r.states, r.steps, r.machine,

@@ -112,6 +112,7 @@ const publicOrders = "gateway: {hosts: [shop], port: grpc}, "
 
 func TestWhatIsAdmittedIsServedAfterAnySwitchovers(t *testing.T) {
 	suite.NoRace(t, "it renders routes of a megabyte")
+	suite.Long(t)
 	admitted, reduced := 0, 0
 	const rounds = 24
 	for seed := range uint64(rounds) {

@@ -75,6 +75,10 @@ func compareWithChart(t *testing.T, c Config) {
 func TestTheChartGivesTheObjectsOfTheManifest(t *testing.T) {
 	suite.SingleThreaded(t)
 	for bits := range 1 << 6 {
+		if testing.Short() && bits%7 != 0 { // the other ten cases have each option on and off, and each image
+			continue
+		}
+
 		on := func(bit int) bool { return bits>>bit&1 == 1 }
 		c := example()
 		c.Imports, c.ServiceEntries, c.ExternalMetrics, c.Deploy, c.NoProxy = on(0), on(1), on(2), on(3), on(4)
