@@ -5,9 +5,10 @@ GO      ?= go
 BIN     := .bin
 PENTAD  := $(BIN)/pentad
 DATA    ?= data
-# Only two packages are tested at the same time, because some start whole clusters, and a machine with two cores must be enough.
+# Only a few packages are tested at the same time, because some start whole clusters, and a machine with two cores must be enough.
+TESTJOBS = 2
 # make lint runs all analyzers of go vet, so the tests skip it.
-TESTFLAGS ?= -p 2 -timeout 20m -vet=off
+TESTFLAGS ?= -p $(TESTJOBS) -timeout 20m -vet=off
 # Everything is compiled like a release: without C libraries, and without this machine's paths. So the program, the tests, the
 # packages and the image share Go's build cache. tools/steps.sh sets the same.
 export CGO_ENABLED := 0
@@ -81,12 +82,17 @@ kind: build ## run three regions as kind clusters, until Ctrl-C; needs Docker an
 idle: build ## measure an estate without traffic: processor time of each role, and growth on disk
 	@tools/idle.sh $(PENTAD) $(SECONDS)
 
-test: check-go ## run all tests (RACE=1: concurrent code under the race detector, and the searches for planted bugs too; PACKAGES=./dir/...: only those)
+# Most tests wait, so it takes four packages to keep two cores busy. The slowest start first, or they would run alone at the end.
+# GOGC trades memory for CPU time, in the compiler, the linker and the tests.
+SLOWEST = ./federation/server ./cmd/pentad ./federation/consensus
+test: TESTJOBS = $(if $(RACE),2,4)
+test: check-go ## run the tests (FULL=1: the long ones too; RACE=1: all of them, concurrent code under the race detector, and the searches for planted bugs too; PACKAGES=./dir/...: only those)
 ifdef RACE
 	@command -v $${CC:-cc} >/dev/null || { echo "a C compiler is missing: the race detector needs one (set CC, or install gcc)." >&2; exit 1; }
 	@tools/race.sh $(TESTFLAGS)
 else
-	@$(GO) test $(TESTFLAGS) $(or $(PACKAGES),./...)
+	@$(if $(PACKAGES),,echo "testing the slowest packages first (the first result takes some minutes)")
+	@GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-2GiB} $(GO) test $(if $(FULL),,-short) $(TESTFLAGS) $(or $(PACKAGES),$(SLOWEST) ./...)
 endif
 
 verify: check-go ## run the long checks, about five hours on two cores (SUITES="stores clusters": only those; SUITES=list names them)
