@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	auditinternal "k8s.io/apiserver/pkg/apis/audit"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -14,6 +13,7 @@ import (
 	auditlog "k8s.io/apiserver/plugin/pkg/audit/log"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/routes"
 )
 
 // auditBackend returns the backend and the rules of the audit log. The log contains changes with their bodies,
@@ -54,13 +54,13 @@ func (b withoutPolls) ProcessEvents(events ...*auditinternal.Event) bool {
 }
 
 func isPoll(e *auditinternal.Event) bool {
-	if e.Verb != "get" && !isHeartbeat(e.Verb, e.RequestURI) || e.ResponseStatus == nil || e.ResponseStatus.Code != http.StatusOK {
+	if e.ResponseStatus == nil || e.ResponseStatus.Code != http.StatusOK {
 		return false
 	}
-	uri, err := url.ParseRequestURI(e.RequestURI)
-	if err != nil {
-		return false
+
+	path := e.RequestURI // only a read may have a query and still be left out
+	if uri, err := url.ParseRequestURI(path); err == nil && e.Verb == "get" {
+		path = uri.Path
 	}
-	under := func(path string) bool { return uri.Path == path || strings.HasPrefix(uri.Path, path+"/") }
-	return under("/pentad/status") || under("/pentad/switchovers") || under("/pentad/drain") || under("/v1") && !under("/v1/audit")
+	return routes.All().AuditFor(e.Verb, path) == routes.Failures
 }

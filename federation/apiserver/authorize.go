@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/routes"
 )
 
 // These groups always have rights, as teams do (TeamPrefix). Other groups get roles from the Estate and from Tenants.
@@ -72,9 +72,9 @@ func checkRead(lookup v1alpha1.Lookup, a authorizer.Attributes) error {
 	if v1alpha1.HasEstateRole(lookup, groups, v1alpha1.RoleViewer) {
 		return nil
 	}
-	under := func(prefix string) bool { return strings.HasPrefix(path.Clean(a.GetPath()), prefix) }
+	role := routes.All().RoleFor("get", a.GetPath())
 	switch team := slices.ContainsFunc(groups, isTeam); {
-	case under("/pentad/backup"), under("/v1/audit"), under("/pentad/tokens") && !team:
+	case role == routes.EstateReader, role == routes.OwnerOrEstateReader && !team:
 		return errors.New("this requires a role in the Estate, or group " + ViewerGroup + " or " + AdminGroup)
 	case team:
 		return nil
@@ -99,7 +99,7 @@ func requestedKind(a authorizer.Attributes) string {
 
 // roleFor returns the role for a request that isn't a read.
 func roleFor(a authorizer.Attributes) v1alpha1.Role {
-	if isHeartbeat(a.GetVerb(), a.GetPath()) { // its handler also asks for the test's credential
+	if routes.All().RoleFor(a.GetVerb(), a.GetPath()) == routes.Operator {
 		return v1alpha1.RoleOperator
 	}
 	kind, action := requestedKind(a), a.GetSubresource()
@@ -108,12 +108,6 @@ func roleFor(a authorizer.Attributes) v1alpha1.Role {
 		return v1alpha1.RoleAdmin
 	}
 	return roleToWrite(kind, action)
-}
-
-// isHeartbeat reports whether a request keeps a load test alive.
-func isHeartbeat(verb, urlPath string) bool {
-	matches, _ := path.Match("/v1/loadtests/*/heartbeat", urlPath)
-	return verb == "post" && matches && path.Clean(urlPath) == urlPath
 }
 
 // roleToWrite returns the role that posts an action of a kind. Without an action, it returns the role that writes the objects.

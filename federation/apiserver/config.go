@@ -56,8 +56,8 @@ type Config struct {
 	Precheck registry.Precheck
 	// Ready is part of /readyz. It returns nil if the server may get traffic. It may be nil.
 	Ready func() error
-	// Pages serves the paths below /pentad/ and /v1/, beside the objects. Users who may read objects may use GET there, and
-	// admins every method. If it is nil, there are no such paths.
+	// Pages serves the paths below /pentad/ and /v1/, beside the objects. The routes in docs/reference/http.md have their
+	// own roles. On other paths, users who may read objects may use GET, and admins every method. It may be nil.
 	Pages http.Handler
 	// Streams holds the paths of Pages whose responses have no time limit, because their handlers limit them. All other
 	// requests except watches end within a minute.
