@@ -4,16 +4,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/controllers"
+	"pentad.dev/pentad/federation/internal/routes"
 )
 
 // rightsOfGroups says what each group has for the objects of tenant shop, and for the objects of tenant bank.
@@ -50,41 +49,38 @@ var resourcesOfRights = map[string]string{
 	"pentad": "releases removals",
 }
 
-// rightsOfRoutes has the right that each route needs, by the pattern in the source.
+// rightsOfRoutes has the right that each route needs. PLURAL stands for each kind that acts.
 var rightsOfRoutes = map[string]string{
 	"GET /pentad/leadership": "read", "GET /pentad/status": "read", "GET /pentad/switchovers/{name}": "read", "GET /pentad/drain": "read",
 	"GET /pentad/reconciliation": "read", "GET /pentad/servers": "read", "GET /pentad/identities": "read", "GET /pentad/joining": "read",
 	"GET /v1/services": "read", "GET /v1/services/{name}": "read", "GET /v1/load": "read", "GET /v1/stores": "read", "GET /v1/stores/{name}": "read",
-	"GET /v1/shifts/{name}": "read", "GET /v1/names.Plural": "read", "GET /v1/names.Plural/{name}": "read",
+	"GET /v1/shifts/{name}": "read", "GET /v1/PLURAL": "read", "GET /v1/PLURAL/{name}": "read",
 
 	"POST /v1/loadtests/{name}/heartbeat": "operate",
 
 	"GET /pentad/tokens": "tokens",
-	"GET backupPath":     "estate",
+	"GET /pentad/backup": "estate",
 	"GET /v1/audit":      "estate",
 
 	"POST /pentad/leadership": "admin", "POST /pentad/servers/{name}": "admin", "POST /pentad/tokens": "admin", "DELETE /pentad/tokens/{name}": "admin",
 	"POST /pentad/invitations/{role}/{name...}": "admin", "POST /pentad/revocations/{role}/{name...}": "admin",
-	"DELETE /pentad/revocations/{role}/{name...}": "admin", "POST checkup.Path": "admin", "POST checkup.LogPath": "admin",
+	"DELETE /pentad/revocations/{role}/{name...}": "admin", "POST /pentad/checkup": "admin", "POST /pentad/log": "admin",
 }
 
 // routeWords turns a pattern into a request.
-var routeWords = strings.NewReplacer("names.Plural", "recoveries", "backupPath", backupPath, "checkup.Path", checkup.Path,
-	"checkup.LogPath", checkup.LogPath, "{name}", "none", "{role}/{name...}", "none/none")
+var routeWords = strings.NewReplacer("PLURAL", "recoveries", "{name}", "none", "{role}/{name...}", "none/none")
 
 func hasWord(words, word string) bool { return slices.Contains(strings.Fields(words), word) }
 
 func TestEveryRouteHasItsRight(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	check(t, err)
-	route := regexp.MustCompile(`\.Handle(?:Func)?\(([^,]+),`)
-	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
-		source, err := os.ReadFile(file)
-		check(t, err)
-		for _, found := range route.FindAllStringSubmatch(string(source), -1) {
-			if pattern := strings.NewReplacer(`"`, "", "+", "").Replace(found[1]); pattern != "/" && rightsOfRoutes[pattern] == "" {
-				t.Errorf("%s: decide who may call %q, and add it to rightsOfRoutes", file, pattern)
-			}
+	for _, route := range routes.All() {
+		pattern := route.Pattern
+		for _, kind := range controllers.All() {
+			pattern = strings.Replace(pattern, "GET /v1/"+v1alpha1.Describe(kind.Name).Called().Plural, "GET /v1/PLURAL", 1)
+		}
+
+		if rightsOfRoutes[pattern] == "" {
+			t.Errorf("decide who may call %q, and add it to rightsOfRoutes", pattern)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/federation/identity/identitypb"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/level"
+	"pentad.dev/pentad/federation/server/internal/issuing"
 	"pentad.dev/pentad/unitization/keeper/keeperpb"
 )
 
@@ -33,7 +34,7 @@ type admission struct {
 	connected level.Members
 	// following has the other servers that follow this server's feeds.
 	following      level.Members
-	use            *certificateUse
+	issuing        *issuing.Service
 	foreignServers foreignServers
 	clocks         clocks
 }
@@ -89,7 +90,7 @@ func (s *admission) interceptUnary(
 			return nil, err
 		}
 		if info.FullMethod != identitypb.Confirmation_Confirm_FullMethodName { // its certificate may not be saved yet
-			s.use.note(ctx)
+			s.issuing.NoteUse(ctx)
 		}
 		return handler(ctx, request)
 	}
@@ -124,7 +125,7 @@ func (s *admission) interceptStream(
 	if err := s.admit(stream.Context(), caller); err != nil {
 		return err
 	}
-	s.use.note(stream.Context())
+	s.issuing.NoteUse(stream.Context())
 	ctx, over, err := s.trackConnection(stream.Context(), caller, info.FullMethod)
 	if err != nil {
 		return err

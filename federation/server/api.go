@@ -2,13 +2,14 @@ package server
 
 import (
 	"crypto/x509"
-	"maps"
+	"net/http"
 	"os"
-	"slices"
 
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/apiserver/registry"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/internal/routes"
+	"pentad.dev/pentad/federation/server/internal/handlers"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/process"
 )
@@ -37,25 +38,75 @@ func (c *Config) apiCertificates() (apiserver.Certificates, error) {
 }
 
 // openAPI creates the API server.
-func (s *Server) openAPI(b *backend) (err error) {
+func (s *Server) openAPI(b *backend) error {
+	pages, err := s.openHandlers()
+	if err != nil {
+		return err
+	}
+	proxy := &handlers.Proxy{Replica: s.replica, Link: s.link}
+
 	s.api, err = apiserver.New(apiserver.Config{
 		Name: s.config.Name, Listener: s.listeners["api"], Backend: b, Permits: s.config.permits(), Ready: s.ready,
-		Events:       s.events.Store,
-		Services:     s.exportedServices,
-		Exported:     func(service string) bool { return survey.IsExported(s.feeds, service) },
-		DataPlanes:   s.config.DataPlanes,
-		Precheck:     registry.Precheck{Red: s.redChecks, RedTargets: s.redTargets, Unready: s.unready, Warnings: s.targetWarnings, Ignored: s.recordIgnoredChecks},
+		Events:     s.events.Store,
+		Services:   s.observer.ExportedServices,
+		Exported:   func(service string) bool { return survey.IsExported(s.feeds, service) },
+		DataPlanes: s.config.DataPlanes,
+		Precheck: registry.Precheck{
+			Red: s.observer.RedChecks, RedTargets: s.observer.RedTargets, Unready: s.observer.Unready,
+			Warnings: s.observer.TargetWarnings, Ignored: s.recordIgnoredChecks,
+		},
 		Certificates: s.config.apiCertificates, Admit: s.identity.Register().Admit,
 		Issuers: s.issuers, AdmitUser: s.identity.Register().AdmitUser,
-		Pages: s.withCheckup(s.trail.with((&operators{s.Core}).pages())), Streams: []string{backupPath}, Proxy: s.proxy,
+		Pages: pages, Streams: routes.All().Streams(), Proxy: proxy.Serve,
 		Audit: s.audit, Version: process.Version(), Logger: s.log,
 	})
 	return err
 }
 
-// exportedServices returns the names of the services in the last census, in any order.
-func (s *Core) exportedServices() []string {
-	s.outageWatch.mu.Lock()
-	defer s.outageWatch.mu.Unlock()
-	return slices.AppendSeq(make([]string, 0, len(s.outageWatch.services)), maps.Keys(s.outageWatch.services))
+// openHandlers gives each group of HTTP handlers the parts that it needs.
+func (s *Server) openHandlers() (http.Handler, error) {
+	s.loadHistory = &handlers.Load{Machine: s.machine, Loads: s.Load(), Controllers: s.controllers, About: s.observer.About}
+
+	return handlers.New(handlers.Config{
+		Members: &handlers.Members{
+			Replica:  s.replica,
+			Node:     s.node,
+			List:     s.Members,
+			Change:   s.Change,
+			Transfer: s.transfer,
+			Refused:  refusedOrder,
+		},
+		Identities: &handlers.Identities{
+			Replica:      s.replica,
+			Identity:     s.identity,
+			Certificates: s.config.Certificates,
+			Hearings:     s.askHearings,
+		},
+		Switchovers: &handlers.Switchovers{
+			Replica:  s.replica,
+			Feeds:    s.feeds,
+			Targets:  s.observer.Targets,
+			Observer: s.observer,
+			Progress: s.allProgress,
+			Ready:    s.Core.ready,
+		},
+		Services: &handlers.Services{
+			Replica:  s.replica,
+			Feeds:    s.feeds,
+			Loads:    s.Load(),
+			List:     &s.serviceList,
+			Observer: s.observer,
+		},
+		Tokens:     &handlers.Tokens{Replica: s.replica},
+		Stores:     &handlers.Stores{Replica: s.replica, Observer: s.observer},
+		Kinds:      &handlers.Kinds{Replica: s.replica, Controllers: s.controllers, About: s.observer.About},
+		Backup:     &handlers.Backup{Take: s.backUp, Sent: &s.backedUp, Log: s.log},
+		Load:       s.loadHistory,
+		Heartbeats: s.heartbeats(),
+		Trail:      s.trail,
+		Status:     s.status,
+		Checkup:    s.checkup,
+		RecentLog:  s.recent.String,
+		Pending:    s.enrolment.pending,
+	})
 }

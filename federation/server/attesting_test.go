@@ -80,7 +80,7 @@ func TestACloneIsReportedAndJoinsOnlyAfterItsOriginalHasStopped(t *testing.T) {
 	}
 	reports := func(server int, want string) {
 		comes(t, want, func() error {
-			if got := fmt.Sprint(e.servers[server].certificateProblems()); !strings.Contains(got, want) {
+			if got := fmt.Sprint(e.servers[server].issuing.Problems()); !strings.Contains(got, want) {
 				return fmt.Errorf("got %s", got)
 			}
 			return nil
@@ -101,15 +101,5 @@ func TestACloneIsReportedAndJoinsOnlyAfterItsOriginalHasStopped(t *testing.T) {
 	reports(2, "the identity is in use at 127.")
 	if got := e.servers[2].machine.Identity("agent/k1").GetCertificates(); len(got) != 2 {
 		t.Errorf("got %d certificates, want 2", len(got))
-	}
-}
-
-func TestProcessesThatFollowEachOtherAreNoClones(t *testing.T) {
-	h, now := newHolders(), time.Now()
-	for _, process := range []uint64{0, 1, 1, 2, 0, 2, 0, 3} {
-		h.confirm("agent/k1", process, "10.1.0.1", now)
-	}
-	if got := h.problems(now); len(got) > 0 {
-		t.Errorf("got %q", got)
 	}
 }

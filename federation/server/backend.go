@@ -282,23 +282,3 @@ func mayHaveHappened(err error) bool {
 	}
 	return false
 }
-
-// caughtUp waits until this replica has applied everything that was acknowledged before the call. It returns false if
-// ctx ends first.
-func (s *base) caughtUp(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		revision, err := s.backend.ReadRevision(ctx)
-		if err == nil && s.machine.WaitRevision(ctx, revision) == nil {
-			return true
-		}
-		pause(ctx, checkEvery)
-	}
-	return false
-}
-
-// isCaughtUp is caughtUp with a short time limit.
-func (s *base) isCaughtUp(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, 5*checkEvery)
-	defer cancel()
-	return s.caughtUp(ctx)
-}

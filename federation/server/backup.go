@@ -4,14 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
-	"net/http"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/federation/backup"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent"
@@ -21,9 +17,6 @@ import (
 
 // raftFolder is the folder with the Raft log and the server's votes, inside its data folder.
 const raftFolder = "raft"
-
-// backupPath is the API's page that returns a backup.
-const backupPath = "/pentad/backup"
 
 // readsIn limits how long a backup waits for the leader and for this server's replica.
 const readsIn = 10 * time.Second
@@ -85,26 +78,6 @@ func describing(about *intentpb.Header, h backup.Header) backup.Header {
 	return h
 }
 
-// backupPage sends a backup for as long as the client keeps reading. An interrupted backup lacks its checksum, so no
-// reader accepts it as complete.
-func (s *operators) backupPage(w http.ResponseWriter, r *http.Request) {
-	write, err := s.backUp(r.Context())
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	w.Header().Set("Content-Type", "application/octet-stream")
-	to := newProgressWriter(w, stallsAfter)
-	if err = write(to); err == nil {
-		err = to.finish()
-	}
-	if err != nil {
-		s.log.Warn("a backup was interrupted", "error", err)
-		panic(http.ErrAbortHandler) // the client must see that the answer is incomplete
-	}
-	s.backedUp.Store(time.Now().Unix())
-}
-
 // BackUpFolder writes a backup of a stopped server's data folder, and returns where its log ends. It doesn't change the
 // folder. It returns a UsageError if the folder is in use, damaged, or no data folder.
 func BackUpFolder(dataDir string, w io.Writer) (consensus.Tail, error) {
@@ -153,36 +126,4 @@ func MayBeLost(t consensus.Tail) []string {
 			"and other servers may have their writes.", t.CurrentTerm))
 	}
 	return append(said, "If several servers survive, use the one with the highest term and, among those, the highest entry.")
-}
-
-// Reconciliation lists what a restored estate waits for, as served by the API's page /pentad/reconciliation.
-type Reconciliation = answers.Reconciliation
-
-// reconciliationPage answers from this server's replica and its feeds.
-func (s *operators) reconciliationPage(w http.ResponseWriter, _ *http.Request) {
-	answer(w, s.Reconciliation())
-}
-
-// Reconciliation lists what a restored estate waits for, as far as this server knows.
-func (s *operators) Reconciliation() Reconciliation {
-	state := s.machine.View().Ownership()
-	told := Reconciliation{Waiting: append([]string{}, state.Reconciling()...)}
-	if state.Restored == nil {
-		return told
-	}
-	for _, name := range slices.Sorted(maps.Keys(state.Restored.Recoveries)) {
-		store := state.Stores[name]
-		if store.Order == nil {
-			continue
-		}
-		for _, member := range store.Members {
-			if store.Order.Member != "" && store.Order.Member != member {
-				continue
-			}
-			if said := s.memberProblem(name, member, store.Order); said != "" {
-				told.Details = append(told.Details, fmt.Sprintf("store %s, member %s: %s", name, member, said))
-			}
-		}
-	}
-	return told
 }

@@ -105,13 +105,27 @@ func (s *membership) Members(ctx context.Context) (states []*intentpb.MemberStat
 	return states, err
 }
 
-// orders maps the words in requests to their protobuf values.
-var orders = map[string]intentpb.Order{
-	"promote": intentpb.Order_ORDER_PROMOTE, "demote": intentpb.Order_ORDER_DEMOTE, "remove": intentpb.Order_ORDER_REMOVE,
-}
-
 // refusedOrder reports whether a request was refused without any effect, so that a retry does not help.
 func refusedOrder(err error) bool {
 	return errors.Is(err, errUnsafe) || errors.Is(err, errNotYet) || errors.Is(err, errNoMember) ||
 		errors.Is(err, consensus.ErrUnhealthy) || errors.Is(err, consensus.ErrLastVoter) || errors.Is(err, consensus.ErrLagging)
+}
+
+// transfer asks the leader to hand its leadership to a voter.
+func (s *membership) transfer(ctx context.Context, to string) error {
+	return s.backend.atLeader(ctx, call{
+		here: func(ctx context.Context) error { return s.transferHere(ctx, to) },
+		there: func(ctx context.Context, leader intentpb.IntentClient) error {
+			_, err := leader.TransferLeadership(ctx, &intentpb.TransferLeadershipRequest{To: to})
+			return err
+		},
+	})
+}
+
+// transferHere does nothing if the voter already leads.
+func (s *membership) transferHere(ctx context.Context, to string) error {
+	if to == s.config.Name {
+		return nil
+	}
+	return s.node.TransferLeadership(ctx, to)
 }

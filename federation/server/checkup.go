@@ -4,32 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc/status"
 
-	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
-	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/internal/control/checkup"
 )
-
-// withCheckup adds the handlers for pentad doctor. They need no leader, and read nothing from the request.
-func (s *Server) withCheckup(others http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", others)
-	mux.HandleFunc("POST "+checkup.Path, func(w http.ResponseWriter, r *http.Request) { answer(w, s.checkup(r.Context())) })
-	mux.HandleFunc("POST "+checkup.LogPath, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, s.recent.String())
-	})
-	return mux
-}
 
 func (s *Server) checkup(ctx context.Context) checkup.Server {
 	ctx, cancel := context.WithTimeout(ctx, checkup.Patience)
@@ -38,7 +22,7 @@ func (s *Server) checkup(ctx context.Context) checkup.Server {
 	_, filesErr := s.config.Check()
 	c := checkup.Server{
 		Routes: make([]checkup.Route, 2*len(peers)), RoundTrip: s.config.roundTrip(), GRPC: at.GRPC, Join: at.Join,
-		Certificates: s.certificates(), FilesError: checkup.Text(filesErr), Versions: map[string]string{}, Clusters: s.podRanges(),
+		Certificates: s.certificates(), FilesError: checkup.Text(filesErr), Versions: map[string]string{}, Clusters: s.observer.PodRanges(),
 	}
 	for _, m := range s.connected.List() {
 		if m.Gone == 0 {
@@ -68,8 +52,8 @@ func (s *Server) checkup(ctx context.Context) checkup.Server {
 	if s.console != nil {
 		probes.Go(func() { c.ConsoleError = checkup.Text(s.console.Client.Refusal(ctx)) })
 	}
-	c.Webhooks = s.webhooks()
-	c.Unproven = s.unproven()
+	c.Webhooks = s.observer.Webhooks()
+	c.Unproven = s.observer.Unproven()
 	c.Disk = checkup.MeasureDisk(s.config.DataDir)
 	probes.Wait()
 	return c
@@ -113,33 +97,6 @@ func (s *Server) certificates() []checkup.Certificate {
 	}
 	if c.Signing != nil {
 		all = append(all, checkup.ReadChain("signing", c.Signing.Cert, c.Certificates.CA))
-	}
-	return all
-}
-
-// podRanges returns the declared Kubernetes clusters, with the ranges that their agents last reported.
-func (s *Core) podRanges() (all []checkup.Cluster) {
-	reported := map[string][]string{}
-	for _, id := range s.feeds.IDs() {
-		cluster, source, ok := model.SplitFeedID(id)
-		log, held := s.feeds.Get(id)
-		if !ok || !held {
-			continue
-		}
-		if record, ok := log.Get(model.KindSourceReport, source); ok {
-			report, _ := model.DecodeSourceReport(record.Key, record.Value) // without a valid report, the ranges are unknown
-			reported[cluster] = append(reported[cluster], report.GetPodRanges()...)
-		}
-	}
-	for c := range s.machine.View().Lookup().Clusters() {
-		if c.Spec.Type != v1alpha1.ClusterKubernetes {
-			continue
-		}
-		one := checkup.Cluster{Name: c.Name, Network: c.Spec.Network, Pods: checkup.Ranges(reported[c.Name])}
-		if c.Spec.Allow != nil {
-			one.Allowed = checkup.Ranges(c.Spec.Allow.Addresses)
-		}
-		all = append(all, one)
 	}
 	return all
 }

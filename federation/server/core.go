@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 
 	"pentad.dev/pentad/federation/application/link"
@@ -24,19 +23,19 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/federation/identity/identitypb"
 	"pentad.dev/pentad/federation/identity/revocation"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/reconcile"
-	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/reports"
-	"pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/federation/server/internal/observer"
+	"pentad.dev/pentad/federation/server/internal/ports"
+	"pentad.dev/pentad/federation/server/internal/replica"
+	"pentad.dev/pentad/federation/server/internal/withdrawal"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/peering"
-	"pentad.dev/pentad/unitization/keeper/keeperpb"
 	"pentad.dev/pentad/unitization/permit/stream"
 )
 
@@ -72,39 +71,33 @@ type Core struct {
 	feeds      *feed.Set
 	service    *feed.Service
 	follower   *feed.Follower
-	withdrawal *withdrawal
+	withdrawal *withdrawal.Withdrawal
 	rivals     *rivals.Referee
-	ports      *portConflicts
+	ports      *ports.Conflicts
 	loads      *loads
 	link       *link.Service
 	grpc       *grpc.Server
 
-	uptime     *uptime
-	surveys    surveys
-	findings   stores.Watcher
-	targets    *targets.Watcher
-	allowances allowances
-	joining    *joining
+	observer   *observer.Observer
 	permits    *stream.Root
-	misplaced  misplaced
 	controller *controller.Controller
 	// controllers are those of the kinds that act.
 	controllers reconcile.Controllers
-	outageWatch outageWatch
-	serviceList serviceList
 	// contacts has the last answers that this server collected as the leader.
 	contacts atomic.Pointer[contract.Contacts]
 }
 
 // base holds what every part of a server uses.
 type base struct {
-	config     Config
-	env        Environment
-	log        *slog.Logger
-	machine    *intent.FSM
-	node       *consensus.Node
-	peers      *peers
-	backend    *backend
+	config  Config
+	env     Environment
+	log     *slog.Logger
+	machine *intent.FSM
+	node    *consensus.Node
+	peers   *peers
+	backend *backend
+	// replica is the part of base that the internal packages get.
+	replica    *replica.Replica
 	leaderless *leaderless
 	enrolment  *enrolment
 	events     *eventLog
@@ -115,8 +108,8 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 	b := &base{config: config, env: env, log: log, leaderless: newLeaderless(), events: newEventLog(time.Now())}
 	s := &Core{
 		base:       b,
-		membership: &membership{base: b, admission: &admission{base: b, use: newCertificateUse(b)}, leader: &leader{base: b}},
-		backups:    &backups{base: b}, uptime: newUptime(time.Now()),
+		membership: &membership{base: b, admission: &admission{base: b}, leader: &leader{base: b}},
+		backups:    &backups{base: b},
 	}
 	s.hearings = s.askHearings
 	s.peers = &peers{connect: s.connect}
@@ -136,6 +129,7 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 	}
 	s.enrolment = newEnrolment(s.node.Folder())
 	s.backend = s.newBackend()
+	s.replica = &replica.Replica{Name: config.Name, Machine: s.machine, Backend: s.backend, Now: s.now, Log: log}
 	if err = s.peers.set(s.known()); err != nil {
 		return nil, err
 	}
@@ -145,12 +139,24 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 	if s.loads, err = newLoads(s.membership); err != nil {
 		return nil, err
 	}
-	s.targets = s.newTargets()
+	s.observer = observer.New(observer.Config{
+		Name:       config.Name,
+		Machine:    s.machine,
+		Feeds:      s.feeds,
+		Loads:      s.loads.Reader,
+		Ports:      s.ports,
+		Leaderless: s.leaderless.duration,
+		Voters:     s.voterStates,
+		Hearings:   s.askHearings,
+		Log:        log,
+	})
+	s.issuing = s.newIssuing()
 	s.serveGRPC()
 	if err = errors.Join(s.servePermits(env.Metrics), s.openController()); err != nil {
 		return nil, err
 	}
 	s.openControllers()
+	intentpb.RegisterLoadTestsServer(s.grpc, s.heartbeats())
 	return s, nil
 }
 
@@ -167,21 +173,21 @@ func (s *Core) openFeeds(metrics process.Metrics) (err error) {
 	if s.feeds, err = feed.OpenSet(filepath.Join(s.config.DataDir, "feeds"), s.feedOptions()); err != nil {
 		return err
 	}
-	s.withdrawal, s.rivals = newWithdrawal(s.base, s.feeds), rivals.New(s.feeds, s.log)
+	s.withdrawal, s.rivals = withdrawal.New(s.replica, s.feeds), rivals.New(s.feeds, s.log)
 	s.feeds.Add(s.machine.Feed())
-	s.ports = newPortConflicts(s.feeds, metrics)
+	s.ports = ports.New(s.feeds, metrics)
 	s.service, err = feed.NewService(feed.ServiceConfig{
 		Set: s.feeds, Authorize: s.mayPublish, AuthorizeRead: s.mayRead, Withhold: withhold, Validator: validate, Log: s.log, Metrics: metrics,
 	})
 	if err != nil {
 		return err
 	}
-	s.withdrawal.service = s.service
+	s.withdrawal.Service = s.service
 	s.follower, err = feed.NewFollower(feed.FollowerConfig{
-		Set: s.feeds, Peers: s.feedPeers(s.known()), Want: s.withdrawal.want, Validator: validate, Log: s.log, Metrics: metrics,
+		Set: s.feeds, Peers: s.feedPeers(s.known()), Want: s.withdrawal.Want, Validator: validate, Log: s.log, Metrics: metrics,
 		Dialer: s.env.Dial,
 	})
-	s.withdrawal.follower = s.follower
+	s.withdrawal.Follower = s.follower
 	return err
 }
 
@@ -204,15 +210,9 @@ func (s *Core) serveGRPC() {
 	s.link = s.newLink()
 	linkpb.RegisterLinkServer(s.grpc, s.link)
 	intentpb.RegisterIntentServer(s.grpc, forwarded{server: s})
-	intentpb.RegisterLoadTestsServer(s.grpc, heartbeats{core: s})
 	eventspb.RegisterEventsServer(s.grpc, s.events)
 	intentpb.RegisterMembershipServer(s.grpc, membershipService{membership: s.membership})
-	signs, audit := &issuer{base: s.base, authority: s.config.intermediate}, &identityAudit{log: s.log, out: s.env.Audit}
-	identitypb.RegisterRenewalServer(s.grpc, &renewing{issuer: signs, audit: audit})
-	identitypb.RegisterPodsServer(s.grpc, &podSigning{issuer: signs, audit: audit, limit: rate.NewLimiter(podsPerSecond, podsAtOnce)})
-	keeperpb.RegisterTasksServer(s.grpc, &taskSigning{base: s.base, audit: audit, limits: map[string]*rate.Limiter{}})
-	s.joining = &joining{issuer: signs, audit: audit, limit: rate.NewLimiter(joinsPerSecond, joinsAtOnce), holders: newHolders(), started: s.now()}
-	identitypb.RegisterConfirmationServer(s.grpc, s.joining)
+	s.issuing.Register(s.grpc)
 }
 
 // mayPublish allows an agent to write the feeds of its own cluster. Nobody else may write a feed.
@@ -225,7 +225,7 @@ func (s *Core) mayPublish(ctx context.Context, id feed.ID) error {
 	if caller.Role != identity.RoleAgent || cluster == "" || caller.Name != cluster {
 		return fmt.Errorf("%s may not publish feed %s: only the agent of the feed's cluster may", caller, id)
 	}
-	if err := s.withdrawal.refusal(id); err != nil {
+	if err := s.withdrawal.Refusal(id); err != nil {
 		return err
 	}
 	return s.rivals.Refusal(ctx, id)
@@ -263,19 +263,19 @@ func (s *Core) Run(ctx context.Context) error {
 	group.Go(func() error { return s.leaderless.run(ctx, s.node) })
 	group.Go(func() error { return s.feeds.Run(ctx) })
 	group.Go(func() error { return s.follower.Run(ctx) })
-	group.Go(func() error { return s.withdrawal.run(ctx) })
+	group.Go(func() error { return s.withdrawal.Run(ctx) })
 	group.Go(func() error { return s.rivals.Run(ctx, s.service) })
-	group.Go(func() error { return s.ports.run(ctx) })
-	group.Go(func() error { return s.watchFindings(ctx) })
+	group.Go(func() error { return s.ports.Run(ctx) })
+	group.Go(func() error { return s.observer.WatchFindings(ctx) })
 	group.Go(func() error { return s.permits.Run(ctx) })
-	group.Go(func() error { return s.uptime.run(ctx) })
+	group.Go(func() error { return s.observer.WatchUptime(ctx) })
 	group.Go(func() error { return s.loads.run(ctx) })
 	group.Go(func() error { return s.lead(ctx) })
 	group.Go(func() error { return s.controllers.Run(ctx) })
-	group.Go(func() error { return s.use.run(ctx) })
+	group.Go(func() error { return s.issuing.Run(ctx) })
 	group.Go(func() error { return revocation.Follow(ctx, s.feeds, s.env.Identity.Register(), s.log) })
 	if s.env.Join != nil {
-		group.Go(func() error { return s.joining.serve(ctx, s.env.Join) })
+		group.Go(func() error { return s.issuing.ServeJoins(ctx, s.env.Join) })
 	}
 	group.Go(func() error {
 		stop := context.AfterFunc(ctx, s.grpc.Stop)

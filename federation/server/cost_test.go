@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/server/internal/sample"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/xds-relay/render"
 )
@@ -48,11 +49,11 @@ func newCatalogServer(t testing.TB) *catalogServer {
 func (s *catalogServer) export(n int) {
 	for cluster, log := range s.logs {
 		for service := range n {
-			_, err := log.Commit(sixEndpoints(s.t, cluster, service, 0)...)
+			_, err := log.Commit(sample.SixEndpoints(s.t, cluster, service, 0)...)
 			check(s.t, err)
 		}
 	}
-	eventually(s.t, "the census", patient, func() bool { return len(s.exportedServices()) == n })
+	eventually(s.t, "the census", patient, func() bool { return len(s.observer.ExportedServices()) == n })
 }
 
 func (s *catalogServer) createPolicies(format string, from, to int) {
@@ -71,14 +72,6 @@ func (s *catalogServer) list(q client.ServiceQuery, p client.Page) *answers.Serv
 	return page
 }
 
-// surveyNow returns a survey without waiting until the last one has expired.
-func (s *catalogServer) surveyNow() surveyed {
-	s.surveys.mu.Lock()
-	s.surveys.until = time.Time{}
-	s.surveys.mu.Unlock()
-	return s.surveyed(nil)
-}
-
 func TestAFirstPageOfServicesIsTheSameWithoutTheIndex(t *testing.T) {
 	t.Parallel()
 	s := newCatalogServer(t)
@@ -86,7 +79,7 @@ func TestAFirstPageOfServicesIsTheSameWithoutTheIndex(t *testing.T) {
 	s.createPolicies("service-%d.shop", 10, 14)
 	for _, q := range []client.ServiceQuery{{}, {Name: "-1"}, {Namespace: "shop"}, {Namespace: "hop"}} {
 		for _, limit := range []int{1, 5, 14} {
-			s.serviceList.freeAfter(0)
+			s.serviceList.FreeAfter(0)
 			got := s.list(q, client.Page{Limit: limit})
 			s.list(client.ServiceQuery{Problems: true}, client.Page{})
 			if want := s.list(q, client.Page{Limit: limit}); !reflect.DeepEqual(got, want) {
@@ -94,7 +87,7 @@ func TestAFirstPageOfServicesIsTheSameWithoutTheIndex(t *testing.T) {
 			}
 		}
 	}
-	read := survey.ReadNamed(s.feeds, s.machine.View().Lookup(), s.silent(), "service-10.shop")
+	read := survey.ReadNamed(s.feeds, s.machine.View().Lookup(), s.observer.Silent(), "service-10.shop")
 	if service, ok := read.Service("service-10.shop"); !ok || service.Policy == nil || len(read.Names()) != 1 {
 		t.Errorf("got %v with %+v, want one service with its policy", read.Names(), service)
 	}
@@ -104,18 +97,18 @@ func TestASurveyIsRepeatedOnlyAfterAChange(t *testing.T) {
 	t.Parallel()
 	s := newCatalogServer(t)
 	finds := func(want int) {
-		eventually(t, fmt.Sprint(want, " unreachable policies"), patient, func() bool { return len(s.surveyNow().unreachable) == want })
+		eventually(t, fmt.Sprint(want, " unreachable policies"), patient, func() bool { return len(s.observer.SurveyNow()) == want })
 	}
 	s.createPolicies("service-%d.shop", 0, 2)
 	finds(2)
 	eventually(t, "the same result twice", patient, func() bool {
-		first, second := s.surveyNow(), s.surveyNow()
-		return &first.unreachable[0] == &second.unreachable[0]
+		first, second := s.observer.SurveyNow(), s.observer.SurveyNow()
+		return &first[0] == &second[0]
 	})
 	s.export(2)
 	finds(0)
 	if !survey.IsExported(s.feeds, "service-1.shop") || survey.IsExported(s.feeds, "service-2.shop") {
-		t.Errorf("IsExported doesn't match %v", slices.Sorted(slices.Values(s.exportedServices())))
+		t.Errorf("IsExported doesn't match %v", slices.Sorted(slices.Values(s.observer.ExportedServices())))
 	}
 	s.createPolicies("service-%d.shop", 2, 3)
 	finds(1)
@@ -144,7 +137,7 @@ func BenchmarkLargeCatalog(b *testing.B) {
 		s, some := newCatalogServer(b), services/100
 		idle := func() (percent float64) {
 			time.Sleep(idleFor / 2) // the census and the conditions follow the last write
-			s.surveyNow()
+			s.observer.SurveyNow()
 			return 100 * cpu(func() { time.Sleep(idleFor) }) / float64(idleFor.Milliseconds())
 		}
 		// A dry run passes all checks and stores nothing, so the time has none of the periodic work that follows writes.

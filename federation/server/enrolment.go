@@ -17,6 +17,7 @@ import (
 	"pentad.dev/pentad/federation/apiserver/storage"
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/handlers"
 	"pentad.dev/pentad/process"
 )
 
@@ -258,7 +259,7 @@ func readToken(path string) ([]byte, error) {
 		return nil, process.Usagef("join.tokenFile: %w", err)
 	}
 	token, err := base64.RawURLEncoding.DecodeString(strings.TrimSpace(string(text)))
-	if err != nil || len(token) != tokenSize {
+	if err != nil || len(token) != handlers.TokenSize {
 		return nil, process.Usagef("join.tokenFile: %s contains no token: it must contain the line that `pentad token create server` printed",
 			path)
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -46,7 +48,7 @@ func (c *eventLog) Share(_ context.Context, request *eventspb.ShareRequest) (*ev
 }
 
 // recordEvents records changes of the objects as events and shares them, while this server leads.
-func (s *Core) recordEvents(ctx context.Context) {
+func (s *base) recordEvents(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, kind := range v1alpha1.Kinds() {
 		group.Go(func() { s.recordKind(ctx, kind) })
@@ -154,4 +156,27 @@ func (s *base) shareAll(ctx context.Context, known map[string]shared) uint64 {
 			return revision
 		}
 	}
+}
+
+// reasonPrecheckIgnored is the reason of the event for an approval despite red checks.
+const reasonPrecheckIgnored = "PrecheckIgnored"
+
+// recordIgnoredChecks records an approval despite red checks as an event. Usually only the leader shares events, but any
+// server may take an approval. So this server sends the event to the others itself.
+func (s *base) recordIgnoredChecks(ctx context.Context, o *v1alpha1.Switchover, by string, red []string) {
+	s.log.Warn("a switchover was approved although its precheck is red", "switchover", o.Name, "by", by, "checks", len(red), "first", red[0])
+	s.events.Record(time.Now(), &eventspb.Event{
+		Kind: v1alpha1.KindSwitchover, Name: o.Name, Uid: string(o.UID), Warning: true, Reason: reasonPrecheckIgnored,
+		Message: fmt.Sprintf("%s approved it although the precheck is red: %s", by, strings.Join(red, "; ")),
+	})
+	recorded, _ := s.events.List()
+	i := slices.IndexFunc(recorded, func(c events.Change) bool {
+		return c.Event.GetUid() == string(o.UID) && c.Event.GetReason() == reasonPrecheckIgnored
+	})
+	if i < 0 {
+		return
+	}
+	askAll(ctx, s, func(ctx context.Context, p *peer) (*eventspb.ShareResponse, error) {
+		return p.events.Share(ctx, &eventspb.ShareRequest{Events: []*eventspb.Event{recorded[i].Event}})
+	})
 }

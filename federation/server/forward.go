@@ -63,3 +63,16 @@ func toStatus(err error) error {
 		return status.Error(codes.Unavailable, err.Error())
 	}
 }
+
+// TransferLeadership implements the service Intent for the other servers.
+func (f forwarded) TransferLeadership(
+	ctx context.Context, request *intentpb.TransferLeadershipRequest,
+) (*intentpb.TransferLeadershipResponse, error) {
+	if !f.server.node.IsLeader() {
+		return nil, toStatus(consensus.ErrNotLeader)
+	}
+	if err := f.server.transferHere(ctx, request.GetTo()); err != nil {
+		return nil, toStatus(err)
+	}
+	return &intentpb.TransferLeadershipResponse{}, nil
+}

@@ -42,12 +42,10 @@ func BenchmarkEndpointHeap(b *testing.B) {
 				_, err := s.feeds.Log(model.FeedID(cluster(fmt.Sprint("c", c)), "vms")).Begin(1, records)
 				check(b, err)
 			}
-			s.ports.read(s.feeds.IDs())
+			s.ports.Read(s.feeds.IDs())
 			eventually(b, "a census of all exports", patient, func() bool { // it needs more heap while it runs
-				s.outageWatch.mu.Lock()
-				defer s.outageWatch.mu.Unlock()
 				counted := 0
-				for _, presence := range s.outageWatch.services {
+				for _, presence := range s.observer.Census() {
 					counted += len(presence.Clusters)
 				}
 				return counted == services*clusters

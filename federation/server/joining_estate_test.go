@@ -32,6 +32,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/identitypb"
 	"pentad.dev/pentad/federation/identity/join"
+	"pentad.dev/pentad/federation/server/internal/issuing"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 )
@@ -333,7 +334,7 @@ func TestThePortForJoiningBoundsItsCallers(t *testing.T) {
 		_, err := identitypb.NewJoiningClient(conn).Redeem(t.Context(), &identitypb.RedeemRequest{Request: []byte(request)}, grpc.WaitForReady(true))
 		return err
 	}
-	if err := ask(strings.Repeat("x", maxJoinRequest)); status.Code(err) != codes.ResourceExhausted {
+	if err := ask(strings.Repeat("x", issuing.MaxJoinRequest)); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("a large request: %v", err)
 	}
 	if err := ask("x"); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "it is not PEM") {

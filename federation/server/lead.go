@@ -16,12 +16,26 @@ func (c *Config) queryTimeout() time.Duration { return max(300*time.Millisecond,
 
 func (s *Core) openController() (err error) {
 	s.controller, err = controller.New(controller.Config{
-		Machine: s.machine, Propose: s.proposeHere, Progress: s.allProgress, Hearings: s.allHearings, Feeds: s.feeds, Log: s.log,
-		Unserved: s.unserved, Unready: s.unready, RedStores: s.redStores,
-		AwaitingStore: s.awaitingStore, HealthCheckWait: targets.RecoveryTime,
-		Conflicts: s.ports.byCluster, Unreachable: s.unreachablePolicies, Refused: s.refusedMessages, DataPlanes: s.config.DataPlanes,
-		Stores: s.evidence, Serving: s.serving, Gateways: s.networkGateways, Overlaps: s.ports.overlaps,
-		Outages: s.outages,
+		Machine:         s.machine,
+		Propose:         s.proposeHere,
+		Progress:        s.allProgress,
+		Hearings:        s.allHearings,
+		Feeds:           s.feeds,
+		Log:             s.log,
+		Unserved:        s.observer.Unserved,
+		Unready:         s.observer.Unready,
+		RedStores:       s.observer.RedStores,
+		AwaitingStore:   s.observer.AwaitingStore,
+		HealthCheckWait: targets.RecoveryTime,
+		Conflicts:       s.ports.ByCluster,
+		Unreachable:     s.observer.UnreachablePolicies,
+		Refused:         s.observer.RefusedMessages,
+		DataPlanes:      s.config.DataPlanes,
+		Stores:          s.observer.Evidence,
+		Serving:         s.observer.Serving,
+		Gateways:        s.observer.NetworkGateways,
+		Overlaps:        s.ports.Overlaps,
+		Outages:         s.observer.Outages,
 	})
 	return err
 }

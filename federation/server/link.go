@@ -2,12 +2,9 @@ package server
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"slices"
 
 	"google.golang.org/grpc"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
@@ -60,16 +57,4 @@ func (s *Core) assigned(cluster, name, digest string) ([]byte, bool) {
 		}
 	}
 	return nil, false
-}
-
-// proxy sends a request to the API server of a declared cluster.
-func (s *Core) proxy(name string, w http.ResponseWriter, r *http.Request) {
-	cluster, ok := v1alpha1.Get[*v1alpha1.Cluster](s.machine.View().Lookup(), name)
-	if !ok || cluster.Spec.Type != v1alpha1.ClusterKubernetes {
-		message := fmt.Sprintf("server %s knows no Kubernetes cluster %.63q: `pentad status` lists the clusters", s.config.Name, name)
-		w.Header().Set("Warning", fmt.Sprintf("299 - %q", message)) // kubectl drops the body of a failed discovery request
-		refuse(w, http.StatusNotFound, metav1.StatusReasonNotFound, message)
-		return
-	}
-	s.link.Proxy(name, w, r)
 }

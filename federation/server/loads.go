@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -12,7 +11,6 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/load"
-	"pentad.dev/pentad/federation/whereis"
 )
 
 // maxReplicas limits the load feeds of one relay identity. Each process has a feed, which stays for some seconds after its end.
@@ -26,7 +24,6 @@ type loads struct {
 	set      *feed.Set
 	service  *feed.Service
 	follower *feed.Follower
-	history  atomic.Pointer[whereis.History]
 }
 
 func newLoads(members *membership) (_ *loads, err error) {

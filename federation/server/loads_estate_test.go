@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	"github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	loadstats "github.com/envoyproxy/go-control-plane/envoy/service/load_stats/v3"
 	"google.golang.org/grpc"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/server/internal/handlers"
 	"pentad.dev/pentad/process/peering"
 )
 
@@ -74,7 +75,8 @@ func TestEveryServerSumsTheLoadOfAllRelays(t *testing.T) {
 	if len(found.History) > 0 || !slices.ContainsFunc(found.Centers, func(c answers.CenterLoad) bool { return c.Center == "s2" }) {
 		t.Errorf("got %+v, want center s2, and no history without a shift", found)
 	}
-	if _, err := s.api.Load(t.Context(), make([]string, maxHistories+1)...); err == nil || !strings.Contains(err.Error(), "the limit is 20") {
+	if _, err := s.api.Load(t.Context(), make([]string, handlers.MaxHistories+1)...); err == nil ||
+		!strings.Contains(err.Error(), "the limit is 20") {
 		t.Errorf("too many services: got %v, want the limit", err)
 	}
 	for _, id := range s.servers[0].feeds.IDs() {

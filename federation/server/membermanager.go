@@ -12,6 +12,7 @@ import (
 
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/replica"
 )
 
 const (
@@ -147,7 +148,7 @@ func (s *leader) allKnown() bool {
 
 // order proposes a command through this node. A refusal by the state machine is an error.
 func (s *leader) order(ctx context.Context, command *intentpb.Command) error {
-	command.Id, command.ProposedAtUnixMs = newID(), time.Now().UnixMilli()
+	command.Id, command.ProposedAtUnixMs = replica.NewID(), time.Now().UnixMilli()
 	result, err := s.proposeHere(ctx, command)
 	if err == nil && !result.OK {
 		err = result.Errors().ToAggregate()

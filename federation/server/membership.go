@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/replica"
 )
 
 // membership lets this server join the estate, remain a member, and find the other servers.
@@ -108,7 +109,7 @@ func (s *membership) joinHere(ctx context.Context, request *intentpb.JoinRequest
 	}
 	name := request.GetServer().GetName()
 	result, err := s.proposeHere(ctx, &intentpb.Command{
-		Id: newID(), ProposedAtUnixMs: s.now().UnixMilli(),
+		Id: replica.NewID(), ProposedAtUnixMs: s.now().UnixMilli(),
 		Operation: &intentpb.Command_JoinServer{JoinServer: &intentpb.JoinServer{
 			Server: request.GetServer(), Token: intent.HashToken(request.GetToken()),
 		}},
@@ -159,7 +160,7 @@ func (s *membership) announced(ctx context.Context, server *intentpb.Server) (in
 		return standing, nil
 	}
 	result, err := s.proposeHere(ctx, &intentpb.Command{
-		Id: newID(), ProposedAtUnixMs: time.Now().UnixMilli(),
+		Id: replica.NewID(), ProposedAtUnixMs: time.Now().UnixMilli(),
 		Operation: &intentpb.Command_SetServer{SetServer: &intentpb.SetServer{Server: said}},
 	})
 	if err == nil && !result.OK {

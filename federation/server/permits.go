@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"time"
@@ -12,8 +11,8 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
-	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/replica"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/permit/permitpb"
 	"pentad.dev/pentad/unitization/permit/stream"
@@ -59,7 +58,7 @@ func (a authority) AckFreeze(ctx context.Context, acks []switchover.AckFreeze) e
 
 // decide proposes a command in this server's own name.
 func (a authority) decide(ctx context.Context, command *intentpb.Command) error {
-	command.Id, command.ProposedAtUnixMs = newID(), time.Now().UnixMilli()
+	command.Id, command.ProposedAtUnixMs = replica.NewID(), time.Now().UnixMilli()
 	result, err := a.Propose(ctx, command)
 	if err != nil {
 		return err
@@ -89,7 +88,7 @@ func (s *Core) mayHold(ctx context.Context, open *permitpb.Open) error {
 	case !ok:
 		return status.Errorf(codes.PermissionDenied, "cluster %q is not declared, as far as this server knows", open.GetCluster())
 	case cluster.Spec.Center != open.GetCenter():
-		s.misplaced.note(cluster.Name, open.GetCenter(), time.Now())
+		s.observer.NoteMisplaced(cluster.Name, open.GetCenter())
 		return status.Errorf(codes.PermissionDenied, "center %q: cluster %q is in center %q",
 			open.GetCenter(), open.GetCluster(), cluster.Spec.Center)
 	}
@@ -108,13 +107,6 @@ func progress(permits *stream.Root) (sessions []*intentpb.SessionProgress) {
 		})
 	}
 	return sessions
-}
-
-// newID returns a random id for a command.
-func newID() []byte {
-	id := make([]byte, intent.IDSize)
-	_, _ = rand.Read(id) // it never fails
-	return id
 }
 
 func (s *Core) cluster(name string) (*v1alpha1.Cluster, bool) {

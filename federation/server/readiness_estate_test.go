@@ -52,7 +52,7 @@ func TestReadinessFindsAHiddenDependencyInLoadReports(t *testing.T) {
 	becomes := func(want metav1.ConditionStatus) {
 		t.Helper()
 		eventually(t, "Ready="+string(want), patient, func() bool {
-			return slices.Equal(s.servers[0].planStatuses(), []PlanStatus{{Name: "west", Ready: want}})
+			return slices.Equal(s.servers[0].status().Plans, []PlanStatus{{Name: "west", Ready: want}})
 		})
 	}
 	awaitFinding(t, s.api, "west", "Unknown", "can't be seen")
@@ -130,7 +130,7 @@ func BenchmarkReadiness(b *testing.B) {
 	}
 	u.planToLeave("hangzhou", step)
 	eventually(b, "instances", patient, func() bool {
-		cells := u.servers[0].explainTargets(b.Context(), []v1alpha1.PlannedMove{{Unitization: "u1", ToCells: []string{"u1a.sh-a"}}})
+		cells := u.servers[0].observer.ExplainTargets(b.Context(), []v1alpha1.PlannedMove{{Unitization: "u1", ToCells: []string{"u1a.sh-a"}}})
 		return len(cells) == 1 && cells[0].Ready > 0
 	})
 	for b.Loop() {

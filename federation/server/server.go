@@ -12,6 +12,9 @@ import (
 
 	"pentad.dev/pentad/federation/apiserver"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/server/internal/handlers"
+	"pentad.dev/pentad/federation/server/internal/metrics"
+	"pentad.dev/pentad/federation/server/internal/trail"
 	"pentad.dev/pentad/internal/foundation/logring"
 	"pentad.dev/pentad/internal/foundation/signon"
 	"pentad.dev/pentad/process"
@@ -29,10 +32,13 @@ type Server struct {
 	api       *apiserver.Server
 	cut       *cut.Cut
 	audit     io.WriteCloser
-	trail     *trailCopy
+	trail     *trail.Copy
 	recent    logring.Ring
 	issuers   []apiserver.TrustedIssuer
 	console   *signon.Site // nil if this server serves none
+
+	serviceList handlers.ServiceList
+	loadHistory *handlers.Load
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it closes what it opened.
@@ -86,17 +92,17 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	s.admin = process.Admin{
 		Listener: s.listeners["admin"], Metrics: env.Metrics, Ready: s.ready, Status: func() any { return s.status() }, Log: s.log,
 	}
-	if err = errors.Join(env.Metrics.Register(s.statusMetrics()), env.Metrics.Register(loadMetrics{s.loads.Reader})); err != nil {
+	if err = errors.Join(env.Metrics.Register(s.statusMetrics()), env.Metrics.Register(metrics.Load{Reader: s.Load()})); err != nil {
 		return nil, err
 	}
-	s.trail = newTrailCopy(config, s.machine)
+	s.trail = trail.New(config.Name, s.machine, config.DataDir, orDefault(config.Audit.TrailMegabytes, defaultTrailMegabytes))
 	if err = env.Metrics.Register(s.trail); err != nil {
 		return nil, err
 	}
 	if err = s.openSignOn(); err != nil {
 		return nil, err
 	}
-	if err = env.Metrics.Register(issuerMetrics(s.issuers)); err != nil {
+	if err = env.Metrics.Register(metrics.Issuers(s.issuers)); err != nil {
 		return nil, err
 	}
 	return s, s.openAPI(s.backend)
@@ -123,7 +129,7 @@ func (s *Server) ready() error {
 	return nil
 }
 
-func (s *Server) statusMetrics() *statusMetrics {
+func (s *Server) statusMetrics() *metrics.Server {
 	expires := map[string]func() time.Time{"certificates": s.identity.Expires, "raftCertificates": s.raftID.Expires}
 	if s.config.Signing != nil {
 		expires["signing"] = func() time.Time {
@@ -134,7 +140,14 @@ func (s *Server) statusMetrics() *statusMetrics {
 			return authority.Expires()
 		}
 	}
-	return &statusMetrics{status: s.status, phases: s.phases, stalled: s.stalled, leaderless: s.leaderless.duration, backedUp: &s.backedUp, expires: expires}
+	return &metrics.Server{
+		Status:     s.status,
+		Phases:     s.phases,
+		Stalled:    s.observer.Stalled,
+		Leaderless: s.leaderless.duration,
+		BackedUp:   &s.backedUp,
+		Expires:    expires,
+	}
 }
 
 // load reads a certificate and checks that it was issued to this server and is valid now.
@@ -175,12 +188,12 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.identity.Run(ctx, s.log) })
 	group.Go(func() error { return s.raftID.Run(ctx, s.log) })
 	group.Go(func() error { return s.cut.Run(ctx, s.log) })
-	group.Go(func() error { return s.targets.Run(ctx) })
+	group.Go(func() error { return s.observer.Targets.Run(ctx) })
 	group.Go(func() error { return s.Core.Run(ctx) })
-	group.Go(func() error { return s.watchOutages(ctx) })
-	group.Go(func() error { return s.sampleLoad(ctx) })
-	group.Go(func() error { return s.serviceList.run(ctx) })
-	group.Go(func() error { s.trail.run(ctx, s.log); return nil })
+	group.Go(func() error { return s.observer.WatchOutages(ctx) })
+	group.Go(func() error { return s.loadHistory.Run(ctx) })
+	group.Go(func() error { return s.serviceList.Run(ctx) })
+	group.Go(func() error { s.trail.Run(ctx, s.log); return nil })
 	err := group.Wait()
 	if errors.Is(err, ErrRemoved) {
 		s.log.Warn("the server has stopped for good, and its data folder can't be used again: "+

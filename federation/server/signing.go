@@ -3,9 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto"
-	"crypto/sha256"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"time"
@@ -14,8 +11,8 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
-	"pentad.dev/pentad/federation/identity/identitypb"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/issuing"
 	"pentad.dev/pentad/process"
 )
 
@@ -77,68 +74,30 @@ func (c *Config) checkSigning() error {
 	return nil
 }
 
-// issuer signs the certificates of agents and relays. Each is recorded in the log before it is handed out.
-type issuer struct {
-	*base
-	// authority is called for each certificate.
-	authority func() (*ca.Authority, error)
+// newIssuing requires the backend.
+func (s *base) newIssuing() *issuing.Service {
+	config := issuing.Config{
+		Replica:          s.replica,
+		Identity:         s.env.Identity,
+		Certificates:     s.config.Certificates,
+		Audit:            s.env.Audit,
+		Enrolled:         s.enrolment.refusal,
+		AskHolder:        s.askHolder,
+		OpensWithoutRead: s.env.Adjust.Planted.OpensWithoutRead,
+	}
+	if signing := s.config.Signing; signing != nil {
+		config.Signing = &issuing.Signing{Authority: s.config.intermediate, Cert: signing.Cert, Validity: signing.validity()}
+	}
+
+	return issuing.New(config)
 }
 
-// errRefused means that the request is refused, and a retry does not help.
-var errRefused = errors.New("refused")
-
-// issue signs a certificate for the public key of a request. note records the certificate in the log.
-func (s *issuer) issue(
-	ctx context.Context, r ca.Request, request []byte, note func(*intentpb.Certificate) error,
-) (*identitypb.CertificateResponse, error) {
-	key, err := identity.ParseRequest(request)
-	if err != nil {
-		return nil, fmt.Errorf("%w: request: %w", errRefused, err)
+// askHolder implements issuing.Config.AskHolder.
+func (s *base) askHolder(ctx context.Context, name string) (holder string) {
+	for _, answer := range askAll(ctx, s, func(ctx context.Context, p *peer) (*intentpb.HearingResponse, error) {
+		return p.intent.Hearing(ctx, &intentpb.HearingRequest{Identity: name})
+	}) {
+		holder = cmp.Or(holder, answer.GetHolder())
 	}
-	authority, err := s.authority()
-	if err != nil {
-		return nil, err
-	}
-	r.ID.TrustDomain = authority.Domain()
-	r.Validity = min(cmp.Or(r.Validity, s.config.Signing.validity()), time.Until(authority.Expires()))
-	if r.Validity <= 0 {
-		return nil, fmt.Errorf("signing.cert: %s has expired: replace it", s.config.Signing.Cert)
-	}
-	chain, err := authority.Certify(ctx, r, key)
-	if err != nil {
-		return nil, err
-	}
-	if err := note(certificateFor(chain[0])); err != nil {
-		return nil, err
-	}
-	authorities, err := s.config.Certificates.Read()
-	return &identitypb.CertificateResponse{Certificate: identity.EncodeCertificates(chain...), Authorities: authorities.CA}, err
-}
-
-// note records a certificate in the log.
-func (s *issuer) note(ctx context.Context, n *intentpb.NoteCertificate) error {
-	return s.proposeIdentity(ctx, &intentpb.Command{Operation: &intentpb.Command_NoteCertificate{NoteCertificate: n}})
-}
-
-// proposeIdentity proposes a command, and marks a refusal with errRefused.
-func (s *base) proposeIdentity(ctx context.Context, command *intentpb.Command) error {
-	command.Id, command.ProposedAtUnixMs = newID(), s.now().UnixMilli()
-	result, err := s.backend.Propose(ctx, command)
-	if err == nil && !result.OK {
-		err = fmt.Errorf("%w: %w", errRefused, result.Errors().ToAggregate())
-	}
-	return err
-}
-
-// certificateFor returns the record of a certificate for the log.
-func certificateFor(cert *x509.Certificate) *intentpb.Certificate {
-	key := identity.KeyOf(cert)
-	return &intentpb.Certificate{Key: key[:], Serial: cert.SerialNumber.Text(16), ExpiresAtUnixMs: cert.NotAfter.UnixMilli()}
-}
-
-// hashOfKey returns the same hash as certificateFor, for a key that has no certificate yet.
-func hashOfKey(key crypto.PublicKey) ([]byte, error) {
-	der, err := x509.MarshalPKIXPublicKey(key)
-	sum := sha256.Sum256(der)
-	return sum[:], err
+	return holder
 }

@@ -31,7 +31,7 @@ func (u *units) seesOrders(center string, runs bool) {
 	plan := []v1alpha1.PlannedMove{{Unitization: "users", ToCells: []string{"rz01." + center}}}
 	for _, s := range u.servers {
 		comes(u.t, "the instances in "+center, func() error {
-			if got := s.explainTargets(u.t.Context(), plan); len(got) != 1 || (got[0].Ready > 0) != runs {
+			if got := s.observer.ExplainTargets(u.t.Context(), plan); len(got) != 1 || (got[0].Ready > 0) != runs {
 				return fmt.Errorf("got %+v", got)
 			}
 			return nil

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/trail"
 	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/internal/presentation/audit/remote"
 )
@@ -23,7 +24,7 @@ func (e *tenantEstate) auditor() *client.Client {
 	for i, s := range e.servers {
 		if s != nil {
 			config.Endpoints = append(config.Endpoints, e.configs[i].Listen.API)
-			eventually(e.t, "the copy", patient, func() bool { return s.trail.copied.Load() >= last.Sequence && s.trail.failure.Load() == nil })
+			eventually(e.t, "the copy", patient, func() bool { return s.trail.Copied() >= last.Sequence && s.trail.Err() == nil })
 		}
 	}
 	c, err := client.New(config)
@@ -52,7 +53,7 @@ func (e *tenantEstate) verifies(copied []string, want string, restores ...uint) 
 
 func (e *tenantEstate) findsDamage() {
 	e.auditor()
-	files, _ := filepath.Glob(filepath.Join(e.configs[0].DataDir, trailDirectory, "*"))
+	files, _ := filepath.Glob(filepath.Join(e.configs[0].DataDir, trail.Directory, "*"))
 	whole, err := os.ReadFile(files[0])
 	check(e.t, err)
 	l := slices.Collect(strings.Lines(string(whole)))
@@ -105,12 +106,12 @@ func TestAFailingCopyOfTheTrailBlocksNoWrite(t *testing.T) {
 	t.Parallel()
 	e := newTenantEstate(t, 1)
 	e.auditor()
-	s, dir := e.servers[0], filepath.Join(e.configs[0].DataDir, trailDirectory)
+	s, dir := e.servers[0], filepath.Join(e.configs[0].DataDir, trail.Directory)
 	check(t, os.RemoveAll(dir))
 	check(t, os.WriteFile(dir, nil, 0o600))
 	before := s.machine.Trail().Last().Sequence
 	e.apply(asAdmin, "Center", "one", "region: one").ok()
-	eventually(t, "the failure", patient, func() bool { return s.trail.failure.Load() != nil })
+	eventually(t, "the failure", patient, func() bool { return s.trail.Err() != nil })
 	e.do(asAdmin, "GET /v1/audit?last=0", "").is(200, "not a directory")
 	e.do(asAdmin, "GET /v1/audit?after=-1", "").is(400, "whole number")
 	e.do(asAdmin, "POST centers", manifestOf("Center", "one", "region: one")).is(409, "exists")

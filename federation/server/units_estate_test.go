@@ -87,7 +87,9 @@ func newUnits(t testing.TB, servers int, options unitsOptions) *units {
 		u.sites[name].start(options.ledgers)
 	}
 	if options.ledgers {
-		eventually(t, "observation of the primary's permit", patient, func() bool { return len(u.servers[u.leader()].unproven()) == 0 })
+		eventually(t, "observation of the primary's permit", patient, func() bool {
+			return len(u.servers[u.leader()].observer.Unproven()) == 0
+		})
 	}
 	return u
 }

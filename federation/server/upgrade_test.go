@@ -19,6 +19,7 @@ import (
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/server/internal/replica"
 	"pentad.dev/pentad/process/planted"
 )
 
@@ -133,7 +134,8 @@ func TestWithoutTheGateAnOldServerStops(t *testing.T) {
 				return errors.Join(fmt.Errorf("%d servers are known", n), c.TransferLeadership(t.Context(), "s2"))
 			}
 			data, err := intent.Encode(&intentpb.Command{
-				Id: newID(), ProposedAtUnixMs: time.Now().UnixMilli(), Operation: &intentpb.Command_SetLiveness{SetLiveness: &intentpb.SetLiveness{
+				Id: replica.NewID(), ProposedAtUnixMs: time.Now().UnixMilli(),
+				Operation: &intentpb.Command_SetLiveness{SetLiveness: &intentpb.SetLiveness{
 					Clusters: []*intentpb.ClusterLiveness{{Cluster: "k", Uid: "4f1f8a0c-6ed4-4ad0-9d51-a1e9b9d3f3a1", Expired: true}},
 				}},
 			})

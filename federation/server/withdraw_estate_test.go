@@ -106,7 +106,7 @@ func TestFeedsWithoutAClusterAndAWriterAreRemoved(t *testing.T) {
 	s.feeds.Log(model.FeedID("early", "static")) // its agent started before the Cluster was declared
 	_, err = s.feeds.Log(model.FeedID("early", "static")).Begin(1<<50, nil)
 	check(t, err)
-	s.withdrawal.withdrawOrphans()
+	s.withdrawal.WithdrawOrphans()
 	if _, ok := s.feeds.Get(id); !ok {
 		t.Error("it was removed while no Cluster is declared yet")
 	}
@@ -114,11 +114,9 @@ func TestFeedsWithoutAClusterAndAWriterAreRemoved(t *testing.T) {
 	create(t, c.Centers(), center("s1", "r1"))
 	create(t, c.Clusters(), &v1alpha1.Cluster{ObjectMeta: named(cluster("s1")), Spec: v1alpha1.ClusterSpec{Center: "s1"}})
 	eventually(t, "news of the Cluster", patient, func() bool {
-		s.withdrawal.mu.Lock()
-		defer s.withdrawal.mu.Unlock()
-		return s.withdrawal.declared.Knows(cluster("s1"))
+		return s.withdrawal.Knows(cluster("s1"))
 	})
-	s.withdrawal.withdrawOrphans()
+	s.withdrawal.WithdrawOrphans()
 	if _, ok := s.feeds.Get(id); ok {
 		t.Error("it is there for ever")
 	}
