@@ -27,6 +27,7 @@ for chart in ops/charts/*/Chart.yaml; do
 done
 
 go run ./crds/v1alpha1/openapi/reference >docs/reference/api.md
+go run ./federation/internal/routes/reference >docs/reference/http.md
 go run ./cmd/pentad reference >docs/reference/cli.md
 mapfile -t measured < <(git grep -l --untracked '"github.com/prometheus/client_golang/' -- '*.go' ':!*_test.go')
 (cd tools && go test -vet=off ./metricsgen >&2)
