@@ -61,9 +61,11 @@ var (
 	gaugeBackup     = number("server_backup_timestamp_seconds", "When this process last sent a whole backup, unix time; 0: never.")
 	gaugeExpiry     = number("server_certificate_expiry_timestamp_seconds", "When a certificate ends, unix time.", "certificate")
 
-	gaugeAvailable    = number("server_voters_available", "Voters that answer and confirm entries within 2 s, the leader included; only at the leader.")
+	gaugeAvailable = number("server_voters_available",
+		"Voters that answer and confirm entries within 2 s, the leader included; only at the leader.")
 	gaugeDelay        = number("server_behind_seconds", "How long a server has lacked its oldest missing entry; only at the leader.", "server")
-	gaugeShortPermits = number("server_permits_too_short", "1 for each Unitization whose permits may expire during an election.", "unitization")
+	gaugeShortPermits = number("server_permits_too_short",
+		"1 for each Unitization whose permits may expire during an election.", "unitization")
 
 	gaugeOutages = number("server_outages", "1 for each Unitization, Store or service that fails, or may fail; only at the leader.", "kind", "name", "reason")
 

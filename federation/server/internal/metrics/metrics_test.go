@@ -31,7 +31,8 @@ func TestTheMetricsMatchTheStatus(t *testing.T) {
 		return overview.Status{
 			Raft: consensus.Status{State: "leader", Leader: "a", DiskFull: true, Voters: make([]consensus.Member, 3)},
 			Members: []answers.Member{
-				{Name: "a", Role: "voter"}, {Name: "b", Role: "voter", Heard: time.Second, Delay: time.Minute}, {Name: "c", Role: "voter", Heard: -1, Behind: 5},
+				{Name: "a", Role: "voter"}, {Name: "b", Role: "voter", Heard: time.Second, Delay: time.Minute},
+				{Name: "c", Role: "voter", Heard: -1, Behind: 5},
 				{Name: "d", Role: "replica"},
 			},
 			Feeds: map[feed.ID]feed.Report{"one": {Stale: true}, "two": {AgeSeconds: &age}},
