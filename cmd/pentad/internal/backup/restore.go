@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -70,6 +71,9 @@ func (f *restorationFlags) register(cmd *cobra.Command) {
 }
 
 func (f *restorationFlags) load(cmd *cobra.Command) (server.Restoration, error) {
+	if err := system.NeedUnix(cmd.CommandPath()); err != nil {
+		return server.Restoration{}, &process.UsageError{Err: err}
+	}
 	if f.config == "" {
 		return server.Restoration{}, process.Usagef("--config must name the configuration file (see %s --help)", cmd.CommandPath())
 	}

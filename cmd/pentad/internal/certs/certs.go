@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +21,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/token"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -112,11 +112,11 @@ func openCertsFolder(path string) (*certsFolder, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, &process.UsageError{Err: err}
 	}
-	lock, err := os.Open(path)
+	lock, err := system.OpenDirectoryLock(path)
 	if err != nil {
 		return nil, &process.UsageError{Err: err}
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := system.TryLock(lock); err != nil {
 		_ = lock.Close()
 		return nil, process.Usagef("another pentad certs command is using folder %s: try again when it has ended", path)
 	}

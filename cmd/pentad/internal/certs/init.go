@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/ca"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 )
 
@@ -103,7 +104,7 @@ func filesOf(config *server.Config) (serverFiles, error) {
 	if config.Signing != nil {
 		all = append(all, named{"signing.cert", &f.signing.Cert}, named{"signing.key", &f.signing.Key})
 	}
-	absolute := filepath.IsAbs(f.identity.Cert)
+	absolute := system.IsAbs(f.identity.Cert)
 	seen := map[string]string{}
 	home := ""
 	for _, file := range all {
@@ -111,7 +112,7 @@ func filesOf(config *server.Config) (serverFiles, error) {
 		if other := seen[path]; other != "" {
 			return f, fmt.Errorf("%s: %q is also %s: use a separate file for each, also for each of the three authorities", file.field, *file.path, other)
 		}
-		if filepath.IsAbs(path) != absolute || strings.HasPrefix(path, "..") {
+		if system.IsAbs(path) != absolute || strings.HasPrefix(path, "..") {
 			return f, fmt.Errorf("%s: %q must be in the same folder as the other certificates, or below it: write all of them as full paths", file.field, *file.path)
 		}
 		seen[path] = file.field
@@ -131,14 +132,14 @@ func filesOf(config *server.Config) (serverFiles, error) {
 		*file.path = path
 	}
 	if home != "." {
-		f.home = home
+		f.home = filepath.ToSlash(home)
 	}
 	return f, nil
 }
 
 func within(path, folder string) bool {
 	relative, err := filepath.Rel(folder, path)
-	return err == nil && relative != ".." && !strings.HasPrefix(relative, "../")
+	return err == nil && relative != ".." && !strings.HasPrefix(filepath.ToSlash(relative), "../")
 }
 
 // serversOf returns the servers that the configuration files belong to, and the servers that these files list.

@@ -22,6 +22,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/process"
 )
@@ -70,7 +71,7 @@ func filesBelow(path string) (files []string, err error) {
 			return err
 		case entry.IsDir() && strings.Contains(entry.Name(), replacedMark):
 			return filepath.SkipDir
-		case !entry.IsDir():
+		case !entry.IsDir() && entry.Name() != system.DirectoryLockFile:
 			files = append(files, at)
 		}
 		return nil
@@ -336,7 +337,7 @@ func content(path, certData, certFile, keyData, keyFile string) (cert, key []byt
 			return base64.StdEncoding.DecodeString(data)
 		case file == "":
 			return nil, errors.New("the kubeconfig has no client certificate and key")
-		case !filepath.IsAbs(file):
+		case !system.IsAbs(file):
 			file = filepath.Join(filepath.Dir(path), file)
 		}
 		return os.ReadFile(file)

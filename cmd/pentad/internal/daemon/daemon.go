@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/internal/presentation/console"
 	"pentad.dev/pentad/process"
 	relay "pentad.dev/pentad/xds-relay"
@@ -132,6 +133,9 @@ Ctrl-C. Exit status: 0 stopped, 1 failed, 2 a wrong flag, file or folder (nothin
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cli.RefuseKubeconfig(cmd, "a process takes its connections from the file in --config"); err != nil {
 				return err
+			}
+			if err := system.NeedUnix(cmd.CommandPath()); err != nil {
+				return &process.UsageError{Err: err}
 			}
 			// The process must go on if the reader of its log ends (SIGPIPE), or if a supervisor rotates logs (SIGHUP).
 			signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP)

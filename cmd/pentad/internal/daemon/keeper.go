@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/keeper"
 	"pentad.dev/pentad/unitization/keeper/fuse"
@@ -30,6 +31,12 @@ See docs/guides/connect/stores/keeper.md.`
 		}
 		return nil
 	}
-	cmd.PreRun = func(*cobra.Command, []string) { fuse.Init() }
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if err := system.NeedLinux("the keeper"); err != nil {
+			return &process.UsageError{Err: err}
+		}
+		fuse.Init()
+		return nil
+	}
 	return cmd
 }

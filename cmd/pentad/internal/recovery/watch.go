@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/recovery"
 )
@@ -61,7 +62,7 @@ func followRecovery(cmd *cobra.Command, c *client.Client, r *v1alpha1.Recovery) 
 	again := "`pentad recovery watch " + r.Name + "` follows it again"
 	p := &runProgress{out: cmd.OutOrStdout(), shown: map[string]string{}, printed: time.Now()}
 	if file, ok := p.out.(*os.File); ok {
-		p.terminal = term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb"
+		p.terminal = term.IsTerminal(int(file.Fd())) && system.EnableEscapes(file)
 	}
 	defer p.erase()
 	cli.WriteWaiting(p.out, r)
