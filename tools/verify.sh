@@ -56,6 +56,19 @@ drills() {
 	step "the commands of the tutorials" make e2e-tutorials
 }
 
+# platforms runs the code paths of macOS on Linux. The builds for other systems can only be compiled.
+platforms() {
+	local envoy portable=(env GOFLAGS="$GOFLAGS -tags=portable")
+	local affected=(./internal/foundation/{system,stall} ./internal/tooling/kind ./process/{port,cut} ./agents/vm ./unitization/permit ./dev{,/drill})
+	envoy=$(tools/envoy.sh)
+	step "tests with portable means" "${portable[@]}" make test PACKAGES="${affected[*]}"
+	step "the keeper says that it needs Linux" "${portable[@]}" go test -vet=off -run NeedsLinux ./unitization/keeper
+	step "the drill with portable means" "${portable[@]}" PENTAD_ENVOY="$envoy" \
+		make demo BIN=.bin/portable DRILLFLAGS='--untimed --gateways on'
+	step "compiling for macOS" tools/cross-compile.sh darwin/arm64
+	step "compiling for Windows" tools/cross-compile.sh windows/amd64
+}
+
 dataplanes() { step "real data planes" make e2e-dataplanes; }
 
 registries() { step "real registries" make e2e-registries; }
