@@ -1,10 +1,8 @@
 package changecontrol
 
 import (
-	"fmt"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -40,62 +38,23 @@ type Verdict struct {
 // Record writes the approvals into an object's status.
 func (v Verdict) Record(object v1alpha1.Object) { *subjectOf(object).approvals = v.Approvals }
 
-// subject is what people approve in an object now. hash is empty if there is nothing.
-type subject struct {
-	approvals  *[]v1alpha1.Approval
-	hash, step string
-}
-
 func subjectOf(object v1alpha1.Object) subject {
-	open := func(approvals *[]v1alpha1.Approval, hash string, is bool) subject {
-		if !is {
-			hash = ""
-		}
-		return subject{approvals: approvals, hash: hash}
-	}
-	switch o := object.(type) {
-	case *v1alpha1.Switchover:
-		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.PhasePlanned)
-	case *v1alpha1.TrafficShift:
-		if p := o.Status.Proposal; p != nil {
-			return open(&o.Status.Approvals, p.PlanHash, true)
-		}
-		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.ShiftPlanned)
-	case *v1alpha1.LoadTest:
-		return open(&o.Status.Approvals, o.Status.PlanHash, o.Status.Phase == v1alpha1.LoadTestPlanned)
-	case *v1alpha1.Recovery:
-		return open(&o.Status.Approvals, o.Status.PlanHash, !o.Status.Phase.Ended())
-	case *v1alpha1.RecoveryPlan:
-		return open(&o.Status.Approvals, o.Status.PlanHash, true)
-	case *v1alpha1.Application:
-		s := subject{approvals: &o.Status.Approvals}
-		if at := o.Status.Rollout; at != nil && at.ApprovedBy == "" { // the time tells a retried rollout from the first one
-			s.hash, s.step = fmt.Sprintf("%d/%d/%d", o.Status.Release.Number, o.Generation, at.Since.Unix()), strconv.Itoa(int(at.Step)+1)
-		}
-		return s
+	if of := rulesOf(object).subject; of != nil {
+		return of(object)
 	}
 	return subject{approvals: new([]v1alpha1.Approval)}
 }
 
-// approvalOf returns a decision as an Approval, and whether it is one of the decisions that may need two people. The rules of the kind
-// check that the body has the present hash.
-func (r Request) approvalOf(object v1alpha1.Object, action string, body runtime.Object) (a v1alpha1.Approval, approves bool) {
+// approvalOf returns a decision as an Approval, with its effect. The state machine checks that the body has the present hash.
+func (r Request) approvalOf(object v1alpha1.Object, action string, body runtime.Object) (v1alpha1.Approval, effect) {
 	s := subjectOf(object)
-	a = v1alpha1.Approval{Action: action, PlanHash: s.hash, Step: s.step, By: r.User, At: metav1.NewMicroTime(r.At)}
-	switch d := body.(type) {
-	case *v1alpha1.SwitchoverApproval:
-		a.IgnorePrecheck = d.IgnorePrecheck
-	case *v1alpha1.RecoveryDecision:
-		a.Step, a.IgnorePrecheck = d.Step, d.IgnorePrecheck
-		if action == approve { // an approval plans the run again, so it may be for a newer hash than the status has
-			a.PlanHash = d.PlanHash
-		}
+	a := v1alpha1.Approval{Action: action, PlanHash: s.hash, Step: s.step, By: r.User, At: metav1.NewMicroTime(r.At)}
+
+	does := usualEffect(&a)
+	if read := rulesOf(object).read; read != nil {
+		does = read(object, body, &a)
 	}
-	if run, ok := object.(*v1alpha1.Recovery); ok && action == v1alpha1.RecoverySkip {
-		step := run.Status.Step(a.Step)
-		return a, step != nil && step.Approval != nil
-	}
-	return a, action == approve || a.IgnorePrecheck
+	return a, does
 }
 
 func needsTwo(lookup v1alpha1.Lookup, object v1alpha1.Object) bool {
@@ -112,17 +71,17 @@ func (r Request) Decide(object v1alpha1.Object, action string, body runtime.Obje
 			v.Refused = forbid(action, f.refusal())
 			return v
 		}
-		if app, ok := object.(*v1alpha1.Application); ok {
-			v.Approvals, v.Stores = r.unfrozen(app, glass), true
+		if unfrozen := rulesOf(object).unfrozen; unfrozen != nil {
+			v.Approvals, v.Stores = unfrozen(r, object, glass), true
 		}
 	}
-	a, approves := r.approvalOf(object, action, body)
+	a, does := r.approvalOf(object, action, body)
 	switch {
-	case approves && needsTwo(r.Lookup, object):
+	case does == approves && needsTwo(r.Lookup, object):
 		v.count(object, a, glass)
-	case approves || a.Step != "" && action == v1alpha1.RecoverySkip:
+	case does == approves, does == settles:
 		v.settle(a)
-	case action == v1alpha1.RecoveryRevoke:
+	case does == revokes:
 		v.Approvals, v.Stores = nil, true
 	}
 	v.Approvals = v.Approvals[max(0, len(v.Approvals)-maxApprovals):]
@@ -135,14 +94,13 @@ func (v *Verdict) count(object v1alpha1.Object, a v1alpha1.Approval, glass *v1al
 		return first.Action != a.Action || first.PlanHash != a.PlanHash || first.Step != a.Step || a.IgnorePrecheck && !first.IgnorePrecheck
 	})
 	other := slices.IndexFunc(agreeing, func(first Pending) bool { return !samePerson(first.By, a.By) })
-	_, standing := object.(*v1alpha1.RecoveryPlan)
 	switch {
 	case other >= 0:
 		first := agreeing[other].Approval
 		first.Waits = false
 		v.settle(a)
 		v.By, v.Approvals = first.By+" and "+a.By, append(v.Approvals, first, a)
-	case glass != nil && !standing: // a standing approval would outlast the hour
+	case glass != nil && !subjectOf(object).standing: // a standing approval would outlast the hour
 		a.BreakGlass = glass.Reason
 		v.settle(a)
 		v.By, v.Approvals = a.By+" (break-glass)", append(v.Approvals, a)
@@ -162,24 +120,10 @@ func (v *Verdict) settle(decided v1alpha1.Approval) {
 
 // repeatedBy returns both names if the user was the second person in a run's last decision. The run then recognizes a repeated request.
 func repeatedBy(object v1alpha1.Object, user string) string {
-	if run, ok := object.(*v1alpha1.Recovery); ok && len(run.Status.Decisions) > 0 {
-		if both := run.Status.Decisions[len(run.Status.Decisions)-1].By; strings.HasSuffix(both, " and "+user) {
-			return both
-		}
+	if both := subjectOf(object).lastBy; strings.HasSuffix(both, " and "+user) {
+		return both
 	}
 	return user
-}
-
-// Stands reports whether a plan has a standing approval from as many people as the Estate asks for now.
-func Stands(lookup v1alpha1.Lookup, p *v1alpha1.RecoveryPlan) bool {
-	return p.Status.Approval != nil && (armedByTwo(p) || !needsTwo(lookup, p))
-}
-
-func armedByTwo(p *v1alpha1.RecoveryPlan) bool {
-	given := p.Status.Approval
-	return given != nil && slices.ContainsFunc(p.Status.Approvals, func(a v1alpha1.Approval) bool {
-		return !a.Waits && a.PlanHash == given.PlanHash && a.At.Equal(&given.At)
-	})
 }
 
 // Withdraw yields each object in which a user's first approval waits, with a verdict that drops it. lookup must be a v1alpha1.Lister.

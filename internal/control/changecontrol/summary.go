@@ -33,8 +33,8 @@ func Summarize(lookup v1alpha1.Lookup, now time.Time) Summary {
 	s := Summary{Freezes: activeFreezes(lookup, now), BreakGlass: recentGlasses(lookup, now)}
 	for object := range approvable(lookup) {
 		s.Waiting = append(s.Waiting, Waiting(object, now)...)
-		if p, ok := object.(*v1alpha1.RecoveryPlan); ok && runsByItself(p) && !Stands(lookup, p) {
-			s.Unarmed = append(s.Unarmed, p.Name)
+		if unarmed := rulesOf(object).unarmed; unarmed != nil && unarmed(lookup, object) {
+			s.Unarmed = append(s.Unarmed, object.GetName())
 		}
 	}
 	s.Ineffective = ineffectiveApprovals(lookup, estateOf(lookup))
@@ -62,40 +62,24 @@ func Waiting(object v1alpha1.Object, now time.Time) (all []Pending) {
 		if !a.Waits || a.PlanHash != s.hash || s.step != "" && a.Step != s.step || now.Sub(a.At.Time) >= secondWithin {
 			continue
 		}
-		if run, ok := object.(*v1alpha1.Recovery); ok {
-			if step := run.Status.Step(a.Step); step != nil && step.Phase == v1alpha1.StepDone {
-				continue
-			}
+		if s.stepDone != nil && s.stepDone(a.Step) {
+			continue
 		}
-		all = append(all, Pending{Kind: v1alpha1.KindOf(object), Name: object.GetName(), Disaster: isDisaster(object), Approval: a})
+		all = append(all, Pending{Kind: v1alpha1.KindOf(object), Name: object.GetName(), Disaster: s.disaster, Approval: a})
 	}
 	return all
 }
 
-func isDisaster(object v1alpha1.Object) bool {
-	switch o := object.(type) {
-	case *v1alpha1.Switchover:
-		return o.Spec.Mode == v1alpha1.SwitchoverDisaster
-	case *v1alpha1.Recovery:
-		return o.Spec.Mode == v1alpha1.SwitchoverDisaster
-	}
-	return false
-}
-
 // Command returns what the second person runs. It has no --plan-hash, so that it shows the plan and asks.
 func (p Pending) Command() string {
-	noun := strings.ToLower(p.Kind)
-	switch p.Kind {
-	case v1alpha1.KindRecoveryPlan:
-		return "pentad recovery arm " + p.Name
-	case v1alpha1.KindApplication:
-		release, _, _ := strings.Cut(p.PlanHash, "/")
-		return "pentad app approve " + p.Name + " --release " + release
-	case v1alpha1.KindTrafficShift:
-		noun = "shift"
-	case v1alpha1.KindLoadTest:
-		noun = "load-test"
+	if command := kinds[p.Kind].command; command != nil {
+		return command(p)
 	}
+	return p.usualCommand(strings.ToLower(p.Kind)) // a newer server may know more kinds
+}
+
+// usualCommand returns `pentad NOUN ACTION NAME` with the flags that repeat the first approval.
+func (p Pending) usualCommand(noun string) string {
 	words := []string{"pentad", noun, p.Action, p.Name}
 	if p.Step != "" {
 		words = append(words, "--step", p.Step)

@@ -2,7 +2,6 @@ package changecontrol
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,37 +9,12 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 )
 
-// Warnings says what the author of a valid Estate or ChangeFreeze may not expect. lookup has the state before the write.
-func Warnings(lookup v1alpha1.Lookup, object v1alpha1.Object, now time.Time) (all []string) {
-	switch o := object.(type) {
-	case *v1alpha1.ChangeFreeze:
-		return ineffectiveFreeze(lookup, o, now)
-	case *v1alpha1.Estate:
-		for p := range v1alpha1.List[*v1alpha1.RecoveryPlan](lookup) {
-			if runsByItself(p) && Stands(lookup, p) && !armedByTwo(p) && o.Spec.ApprovalsIn(v1alpha1.EnvironmentsOf(p, lookup)...) > 1 {
-				all = append(all, fmt.Sprintf("spec.approvals DISARMS recovery plan %s, which one person has armed: "+
-					"no drill begins and no trigger fires until two people run `pentad recovery arm %[1]s`", p.Name))
-			}
-		}
-		return append(all, ineffectiveApprovals(lookup, o)...)
+// Warnings says what the author of a valid object may not expect. lookup has the state before the write.
+func Warnings(lookup v1alpha1.Lookup, object v1alpha1.Object, now time.Time) []string {
+	if warnings := rulesOf(object).warnings; warnings != nil {
+		return warnings(lookup, object, now)
 	}
 	return nil
-}
-
-func runsByItself(p *v1alpha1.RecoveryPlan) bool { return p.Spec.Drill != nil || p.Spec.Trigger != nil }
-
-func ineffectiveFreeze(lookup v1alpha1.Lookup, f *v1alpha1.ChangeFreeze, now time.Time) []string {
-	if _, end := f.Period(); !now.Before(end) {
-		return []string{fmt.Sprintf("change freeze %s has NO EFFECT, because it ended at %s: correct spec.end, or delete it", f.Name, f.Spec.End)}
-	}
-	return unknownEnvironments(lookup, "change freeze "+f.Name, f.Spec.Environments)
-}
-
-func ineffectiveApprovals(lookup v1alpha1.Lookup, estate *v1alpha1.Estate) []string {
-	if estate.Spec.Approvals == nil {
-		return nil
-	}
-	return unknownEnvironments(lookup, "the Estate's spec.approvals", slices.Sorted(maps.Keys(*estate.Spec.Approvals)))
 }
 
 // unknownEnvironments finds a name such as "prod". That is no error, because its Tenant may be applied later.
