@@ -229,6 +229,7 @@ func upward(pkg, target string) string {
 var shared = []string{
 	"internal/foundation/await",
 	"internal/foundation/elide",
+	"internal/foundation/reason",
 	"internal/foundation/system",
 	"internal/foundation/yamlfile",
 	"process/planted",

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"pentad.dev/pentad/agents/pods"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
 )
@@ -262,7 +262,10 @@ func (r *Replica) certificate(ctx context.Context) (identity.Files, error) {
 	case err == nil:
 		return files, nil
 	case !c.Join.Attests() && errors.As(err, new(*process.UsageError)):
-		cause, _, _ := strings.Cut(err.Error(), ": make a ") // the rest is the remedy for a VM
+		cause := err.Error()
+		if remedied, ok := errors.AsType[*reason.RemedyError](err); ok { // its remedy is for a VM
+			cause = remedied.Cause.Error()
+		}
 		return files, fmt.Errorf("%w (%s): %s", errNoCertificate, cause, join.Repair(c.Cluster))
 	}
 	return files, fmt.Errorf("%w: %w", errNoCertificate, err)

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // Page is a part of a long answer. The zero value is the first one, of the size that the server chooses.
@@ -63,7 +63,7 @@ func (c *Client) Services(ctx context.Context, q ServiceQuery, p Page) (*answers
 	p.add(values)
 	found := &answers.Services{}
 	err := c.answer(ctx, "/v1/services", values, found)
-	if apierrors.IsBadRequest(err) && strings.HasPrefix(err.Error(), "order: there is no such parameter") {
+	if apierrors.IsBadRequest(err) && reason.IsOrderUnknown(err) {
 		values.Del("order")
 		err = c.answer(ctx, "/v1/services", values, found)
 	}

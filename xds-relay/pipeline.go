@@ -39,6 +39,8 @@ type pipeline struct {
 	later chan struct{}
 	// reports is true once the estate's level allows load reports, and tracks once it allows tracks in them.
 	reports, tracks atomic.Bool
+	// omissions is true from load.OmissionsLevel.
+	omissions atomic.Bool
 }
 
 func newPipeline(reader *discovery.Reader, served []class, log *slog.Logger) (*pipeline, error) {

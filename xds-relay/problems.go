@@ -114,6 +114,9 @@ func (p *pipeline) problems() (all []load.Problem) {
 			continue // catchUp uses the renderer
 		}
 		for _, problem := range r.renderer.Problems() {
+			if !p.omissions.Load() {
+				problem.LoadTestRefused, problem.IgnoredShift = false, ""
+			}
 			all = append(all, load.Problem(problem))
 		}
 	}

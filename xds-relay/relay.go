@@ -97,6 +97,7 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 		r.applyLevel(level)
 		r.pipeline.reports.Store(level >= load.Level)
 		r.pipeline.tracks.Store(level >= load.TracksLevel)
+		r.pipeline.omissions.Store(level >= load.OmissionsLevel)
 	}, SinceQuorum: func() time.Duration { return r.permits.age() }})
 	served := classes(config.Place, config.Cluster)
 	for i := range served {

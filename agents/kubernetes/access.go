@@ -17,6 +17,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"pentad.dev/pentad/agents/source"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // access holds which calls the API server doesn't answer or refuses. Any goroutine may call it.
@@ -98,12 +99,12 @@ func (a *access) succeeded(c call) (any bool) {
 }
 
 // remedy is for what an older manifest lacks.
-const remedy = "apply the manifest that `pentad cluster upgrade` prints"
+const remedy = reason.UpgradeManifestText
 
 // LacksRight reports whether the API server has refused a write because the agent's manifest doesn't allow it. Quotas and admission
 // webhooks answer Forbidden too, about one object. Only the message tells them apart.
 func LacksRight(err error) bool {
-	return apierrors.IsForbidden(err) && (unauthorized.MatchString(err.Error()) || strings.Contains(err.Error(), remedy))
+	return apierrors.IsForbidden(err) && (unauthorized.MatchString(err.Error()) || reason.IsManifestOutdated(err))
 }
 
 // unauthorized matches forbiddenMessage of k8s.io/apiserver/pkg/endpoints/handlers/responsewriters.

@@ -7,6 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // shownHash is how many characters of a plan's hash a table shows. They are enough to distinguish plans; an approval needs the
@@ -96,13 +98,13 @@ func moved(spec *SwitchoverSpec) string {
 
 // SwitchoverUnserved begins the message of a switchover that ended while a new cell had no ready instance. The leader writes it only from
 // level 5 on, because earlier builds would compute another condition Ready.
-const SwitchoverUnserved = "calls fail: "
+const SwitchoverUnserved = reason.UnservedText
 
 // switchoverReady reports whether the switchover is done.
 func switchoverReady(switchover *Switchover) readiness {
 	switch status := &switchover.Status; status.Phase {
 	case PhaseDone:
-		if strings.HasPrefix(status.Message, SwitchoverUnserved) {
+		if reason.OfStatus(status.Message) == reason.Unserved {
 			return notReady("NoReadyInstance", status.Message)
 		}
 		return ready(string(PhaseDone), "everything has moved")

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process/planted"
 )
 
@@ -129,11 +130,12 @@ func (p parties) answer(caller greeting, c net.Conn) greeting {
 	case g.cluster == "":
 		g.refusal = fmt.Sprintf("%s is not enrolled in a cluster", g.node)
 	case caller.cluster != g.cluster:
-		g.refusal = fmt.Sprintf("%s belongs to cluster %s, but %s belongs to cluster %q", g.node, g.cluster, caller.node, caller.cluster)
+		g.refusal = fmt.Sprintf("%s "+reason.WrongClusterText+" %s, but %s "+reason.WrongClusterText+" %q",
+			g.node, g.cluster, caller.node, caller.cluster)
 	case caller.node == g.node:
 		g.refusal = fmt.Sprintf("both ends are %s, with the folders %s and %s", g.node, g.folder, caller.folder)
 	case caller.callee != "" && caller.callee != g.node:
-		g.refusal = fmt.Sprintf("the call was for %s, but this is %s", caller.callee, g.node)
+		g.refusal = fmt.Sprintf(reason.WrongServerText+" %s, but this is %s", caller.callee, g.node)
 	case wrongCertificate != "":
 		g.refusal = wrongCertificate
 	case replaced != "":
@@ -184,12 +186,12 @@ func (p parties) call(c net.Conn, callee string, timeout time.Duration) (other g
 	switch wrongCertificate, replaced := p.wrongCertificate(other, c), p.replaced(other); {
 	case p.trust.Active():
 	case other.refusal != "":
-		return other, fmt.Errorf("%w: it says: %s", ErrPeer, other.refusal)
+		return other, fmt.Errorf("%w: %s %s", ErrPeer, reason.PeerSaysText, other.refusal)
 	case other.cluster != mine.cluster:
-		return other, fmt.Errorf("%w: %s belongs to cluster %q, but this node belongs to %s", ErrPeer, other.node, other.cluster,
-			mine.cluster)
+		return other, fmt.Errorf("%w: %s %s %q, but this node belongs to %s", ErrPeer, other.node, reason.WrongClusterText,
+			other.cluster, mine.cluster)
 	case callee != "" && other.node != callee:
-		return other, fmt.Errorf("%w: the call was for %s, but %s answered", ErrPeer, callee, other.node)
+		return other, fmt.Errorf("%w: %s %s, but %s answered", ErrPeer, reason.WrongServerText, callee, other.node)
 	case wrongCertificate != "":
 		return other, fmt.Errorf("%w: %s", ErrPeer, wrongCertificate)
 	case replaced != "":

@@ -20,7 +20,7 @@ func World(view View) switchover.World { return world(view.objects, view.members
 func Preview(view View, o *v1alpha1.Switchover) field.ErrorList {
 	_, problems := switchover.MakePlan(World(view), view.ownership, request(o))
 	for i, p := range problems {
-		if p.Detail == switchover.NothingToMove {
+		if p.EmptyPlan {
 			problems[i].Detail = strings.Join(append([]string{p.Detail}, v1alpha1.StoresLeftBehind(&o.Spec, view.Lookup())...), "; ")
 		}
 	}

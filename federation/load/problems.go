@@ -14,6 +14,8 @@ import (
 const kindProblems = "problems"
 
 const (
+	// OmissionsLevel is the level from which relays set Problem.LoadTestRefused and Problem.IgnoredShift.
+	OmissionsLevel = 6
 	// MaxProblems limits the problems that one relay reports.
 	MaxProblems = 200
 	// maxMessage limits the message of a problem, in bytes. With it, the record fits into a feed however JSON escapes it.
@@ -27,6 +29,9 @@ type Problem struct {
 	// Reason is a reason of the condition Served.
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
+	// LoadTestRefused means that the routes leave out the load test. IgnoredShift names a TrafficShift that they leave out.
+	LoadTestRefused bool   `json:"loadTestRefused,omitempty"`
+	IgnoredShift    string `json:"ignoredShift,omitempty"`
 }
 
 // SetProblems replaces the problems in the feed. Put the worst first, because those after MaxProblems are only counted.
@@ -58,7 +63,13 @@ func bounded(all []Problem) []Problem {
 		return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text[:min(len(text), limit)], ""), unicode.IsControl), " ")
 	}
 	for i, p := range out {
-		out[i] = Problem{line(p.Service, maxName), line(p.Reason, maxName), line(p.Message, maxMessage)}
+		out[i] = Problem{
+			Service:         line(p.Service, maxName),
+			Reason:          line(p.Reason, maxName),
+			Message:         line(p.Message, maxMessage),
+			LoadTestRefused: p.LoadTestRefused,
+			IgnoredShift:    line(p.IgnoredShift, maxName),
+		}
 	}
 	return out
 }

@@ -25,7 +25,8 @@ func FuzzProblemsReachTheReaderWithinLimits(f *testing.F) {
 			t.Fatalf("a relay without a report: got %v, %v", reader.Problems(), err)
 		}
 		for _, n := range []int{int(n), 0} {
-			err := writer.SetProblems(slices.Repeat([]Problem{{strings.Repeat("s", maxName), "NotServed", message}}, n))
+			name := strings.Repeat("s", maxName)
+			err := writer.SetProblems(slices.Repeat([]Problem{{name, "NotServed", message, true, name}}, n))
 			got, reports := reader.Problems()["a/r"]
 			if err != nil || !reports || len(got) != min(n, MaxProblems) || n > MaxProblems && !strings.Contains(got[MaxProblems-1].Message, "more problems") {
 				t.Fatalf("got %d of %d problems: %v", len(got), n, err)

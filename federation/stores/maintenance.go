@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -40,7 +41,7 @@ func (e Evidence) maintenance(m Member) *answers.StoreMaintenance {
 		found.State = answers.MaintenanceUnknown
 	case hasCheck(m.Findings, fence.CheckKeeper):
 		found.State = answers.MaintenanceUnsupported
-	case strings.HasPrefix(report.GetFinding(), fence.ConfirmMaintenance(found.Since)): // not a late report about an earlier one
+	case reason.ConfirmsMaintenance(report.GetFinding(), found.Since): // not a late report about an earlier one
 		found.State = answers.MaintenanceConfirmed
 	}
 	return found

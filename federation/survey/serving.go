@@ -10,6 +10,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/internal/foundation/elide"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // Serving says what relays can't give their data planes. It rests on the reports of the relays that a server is in contact with.
@@ -31,6 +32,9 @@ type Problem struct {
 	Message string `json:"message"`
 	// Relays has the relays that report it, as CLUSTER/NAME, sorted.
 	Relays []string `json:"relays"`
+	// LoadTestRefused and IgnoredShift are those of load.Problem, for controllers. They are set at every level.
+	LoadTestRefused bool   `json:"-"`
+	IgnoredShift    string `json:"-"`
 }
 
 // ProblemReasons returns the reasons of problems, the worst first.
@@ -62,11 +66,14 @@ func NewServing(reports map[string][]load.Problem, declared v1alpha1.Lookup) Ser
 			if !slices.Contains(reasons, p.Reason) { // of a later build
 				p.Reason = v1alpha1.ReasonPartlyServed
 			}
+			if !p.LoadTestRefused && p.IgnoredShift == "" { // below load.OmissionsLevel, relays send only the message
+				p.LoadTestRefused, p.IgnoredShift = reason.OfRelayProblem(p.Message)
+			}
 			by[p] = append(by[p], relay)
 		}
 	}
 	for p, relays := range by {
-		s.Problems = append(s.Problems, Problem{p.Service, p.Reason, p.Message, slices.Compact(relays)})
+		s.Problems = append(s.Problems, Problem{p.Service, p.Reason, p.Message, slices.Compact(relays), p.LoadTestRefused, p.IgnoredShift})
 	}
 	slices.SortFunc(s.Problems, func(a, b Problem) int {
 		return cmp.Or(slices.Index(reasons, a.Reason)-slices.Index(reasons, b.Reason), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Message, b.Message))

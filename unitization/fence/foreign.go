@@ -3,6 +3,8 @@ package fence
 import (
 	"context"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // CheckForeign is the name of the keeper's check that no server runs outside its control. Like CheckMaintenance, it never refuses a Disaster.
@@ -14,7 +16,7 @@ const CheckKeeper = "keeper"
 // ConfirmMaintenance returns how the finding of CheckMaintenance begins. Servers read from it which maintenance the keeper has stored, so the
 // text must not change.
 func ConfirmMaintenance(since time.Time) string {
-	return "it is in maintenance since " + since.UTC().Format(time.RFC3339)
+	return reason.MaintenanceText(since)
 }
 
 // Lookout is a Database that can find a server which an administrator has started by hand.

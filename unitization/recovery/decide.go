@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // maxDecisions is how many decisions a status keeps.
@@ -92,7 +93,7 @@ func (r *run) approve(d v1alpha1.DecisionRecord) *field.Error {
 	}
 	r.Approval = &v1alpha1.Approval{PlanHash: d.PlanHash, By: d.By, At: d.At}
 	for i := range r.Steps {
-		if s := &r.Steps[i]; s.Phase == v1alpha1.StepRunning && s.Message == changedMoves {
+		if s := &r.Steps[i]; s.Phase == v1alpha1.StepRunning && reason.OfStatus(s.Message) == reason.MovesChanged {
 			s.StartedAt = &d.At // the wait for the approval doesn't count against the timeout
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/internal/foundation/elide"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -99,7 +99,7 @@ func (r *run) notes() (notes []string) {
 }
 
 // AllDone is the message of a run in which everything went as planned.
-const AllDone = "all steps are done"
+const AllDone = reason.AsPlannedText
 
 // summary returns the message of a run that has passed all stages. It names everything that didn't go as planned.
 func (r *run) summary() string {
@@ -112,7 +112,7 @@ func (r *run) summary() string {
 			flaws = append(flaws, "step "+s.Name+" was skipped")
 		case s.Phase == v1alpha1.StepRunning:
 			flaws = append(flaws, "the instances of step "+s.Name+" were not ready yet")
-		case strings.HasPrefix(s.Message, v1alpha1.SwitchoverUnserved):
+		case reason.OfStatus(s.Message) == reason.Unserved:
 			flaws = append(flaws, "step "+s.Name+" moved shards to cells without a ready instance")
 		}
 	}

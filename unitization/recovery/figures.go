@@ -3,12 +3,12 @@ package recovery
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/unitization/shift"
 )
 
@@ -105,7 +105,7 @@ func (r *run) measure(ended, newSign bool) {
 	}
 	for i := range r.Switchovers {
 		c := &r.Switchovers[i]
-		if strings.HasPrefix(c.Message, v1alpha1.SwitchoverUnserved) {
+		if reason.OfStatus(c.Message) == reason.Unserved {
 			rto.lacks("switchover " + c.Name + " ended without a ready instance")
 		}
 		rpo.addLosses(r.estate.Lookup, c)

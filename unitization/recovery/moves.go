@@ -140,7 +140,7 @@ func describeProblems(problems []switchover.Problem) string {
 		switch {
 		case p.Field == "spec.acceptDataLoss":
 			lines = append(lines, p.Detail+" (start the run with --accept-data-loss)")
-		case p.Detail != switchover.NothingToMove:
+		case !p.EmptyPlan:
 			lines = append(lines, fmt.Sprintf("%v: %s", p.Value, p.Detail))
 		}
 	}

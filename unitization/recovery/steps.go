@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -48,7 +49,7 @@ func (r *round) observe(s *step) (v1alpha1.StepPhase, string) {
 	return seen.Phase, seen.Message
 }
 
-const changedMoves = "it waits for an approval of the changed moves"
+const changedMoves = reason.MovesChangedText
 
 // startSwitchover plans the step again, and creates its Switchover if that moves exactly what was approved.
 func (r *round) startSwitchover(s *step) (v1alpha1.StepPhase, string) {

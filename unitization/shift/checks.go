@@ -36,7 +36,7 @@ func (w *Watch) judge(o *v1alpha1.TrafficShift, seen Seen, calls map[string]map[
 		for _, spec := range o.Spec.Services {
 			found = append(found, w.judgeService(r, check, spec.Name, calls[spec.Name])...)
 		}
-		verdict := Verdict{Good, nothingToJudge}
+		verdict := verdictNothingToJudge
 		for _, of := range slices.Backward(found) {
 			verdict = worse(of, verdict)
 		}

@@ -49,7 +49,7 @@ func Explain(o *v1alpha1.TrafficShift, seen Seen) answers.Shift {
 			}
 		case !o.Status.Phase.Running():
 			verdict = Verdict{Unknown, "checks run from the start"}
-		case verdict.Why == nothingToJudge:
+		case verdict == verdictNothingToJudge:
 			verdict.Is = Unknown
 		}
 		out.Checks = append(out.Checks, answers.ShiftCheck{Check: DescribeCheck(o.Spec.Checks[i]), Answer: string(verdict.Is), Why: verdict.Why})

@@ -173,7 +173,7 @@ func (h *history) judge(totals map[string]Calls, center string, gained []string,
 		return worse(short, long).during("lately")
 	case longAlarms || stepAlarms || long.Is == Good && step.Is != Good:
 		return long.during("lately")
-	case step.Is == Good && short == long && (long.Why == noCalls || long.Why == noLatency):
+	case step.Is == Good && short == long && (long == verdictNoCalls || long == verdictNoLatency):
 		step = Verdict{Unknown, step.Why + ", but lately " + long.Why}
 	}
 	return step.during("since the last step")

@@ -105,7 +105,7 @@ func judgeErrors(calls, control Calls, limit float64, broken breakage) Verdict {
 	case lower <= limit/100 && worst.exceeds(limit):
 		return Verdict{Unknown, fmt.Sprintf("%s, but %d more calls were shed or have no outcome", said, worst.Ended-calls.Ended)}
 	case calls.Ended == 0:
-		return Verdict{Unknown, noCalls}
+		return verdictNoCalls
 	case upper <= limit/100:
 		return Verdict{Good, said}
 	case lower <= limit/100:

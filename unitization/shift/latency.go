@@ -39,7 +39,7 @@ func judgeLatency(calls, control Calls, limit time.Duration) (_ Verdict, alarmin
 	case untimed.exceeds(mostUntimed):
 		return Verdict{Unknown, fmt.Sprintf("%d of %d calls have neither succeeded nor a latency", untimed.Failed, untimed.Ended)}, true
 	case calls.Timed == 0:
-		return Verdict{Unknown, noLatency}, false
+		return verdictNoLatency, false
 	case calls.Timed < leastTimed || calls.meanLatency(sureOfGood) > limit.Seconds():
 		return Verdict{Unknown, said + ": too few calls to tell"}, false
 	}

@@ -8,16 +8,17 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // This file decides whether a shift can do what its spec says, and whether it has done so.
 
 // Waiting begins the message of a shift that waits.
-const Waiting = "waits: "
+const Waiting = reason.ShiftWaitsText
 
 const (
 	// impaired begins the warning about a problem of relays that doesn't hold the ramp.
-	impaired = "data planes lack a part of the configuration of "
+	impaired = reason.ShiftImpairedText
 	// mostUnfinished is the share of a center's calls that may stay in progress before the center counts as stalled.
 	mostUnfinished = 0.1
 )
@@ -134,8 +135,9 @@ func (r *run) reach() Decision {
 		return waits(why)
 	}
 	message := Shorten(r.summary())
-	if r.state.Phase == v1alpha1.ShiftInForce && !strings.HasPrefix(r.state.Message, Waiting) &&
-		strings.Count(message, impaired) == strings.Count(r.state.Message, impaired) {
+	waited, impairedBefore := reason.OfShift(r.state.Message)
+	_, impairedNow := reason.OfShift(message)
+	if r.state.Phase == v1alpha1.ShiftInForce && !waited && impairedNow == impairedBefore {
 		return Decision{}
 	}
 	return r.commit(v1alpha1.ShiftInForce, message)
@@ -144,7 +146,7 @@ func (r *run) reach() Decision {
 // summary returns the message of a shift in force.
 func (r *run) summary() string {
 	checks := "no check judges it"
-	if slices.ContainsFunc(r.seen.Checks, func(v Verdict) bool { return v.Why != nothingToJudge }) {
+	if slices.ContainsFunc(r.seen.Checks, func(v Verdict) bool { return v != verdictNothingToJudge }) {
 		checks = "the checks are good"
 	}
 	if warnings := r.warnings(); len(warnings) > 0 {

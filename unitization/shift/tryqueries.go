@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // NotTried is the reason of a query's verdict before the start, until an agent reports a result.
-const NotTried = "no agent has tried the query yet: if this stays, configure a Prometheus for the agents"
+const NotTried = reason.CheckNotTriedText
 
 // tryQuery judges a query before the start. It is good only if every result is, because one center without a result can stop the ramp.
 func tryQuery(check v1alpha1.ShiftCheck, readings map[string]reading, gaining []string) Verdict {

@@ -109,7 +109,7 @@ func (p *planner) checkPlan(plan Plan) {
 		return
 	}
 	if len(plan.Moves) == 0 && len(plan.Stores) == 0 {
-		p.refuse("spec", p.requested(), NothingToMove)
+		p.problems = []Problem{{Field: "spec", Value: p.requested(), Detail: NothingToMove, EmptyPlan: true}}
 		return
 	}
 	for store, fact := range sorted(p.r.Facts) {

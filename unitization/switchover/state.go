@@ -257,4 +257,6 @@ type Problem struct {
 	Value any
 	// Detail says what is wrong and what to do.
 	Detail string
+	// EmptyPlan means that the request is refused only because it moves nothing.
+	EmptyPlan bool
 }

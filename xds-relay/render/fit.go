@@ -11,6 +11,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // A service that can't be rendered keeps its old routes, and would miss the next move of its shards. So routes that are too large leave
@@ -127,6 +128,11 @@ func (j routeJob) fit() (Resource, troubles, error) {
 	}
 	found.add(troubles{reduced: fmt.Sprintf("%s, because %s: use fewer lanes, routes or subsets%s", effects, cause,
 		when(j.service.Units != nil, ", fewer reads, or longer ranges of shards"))})
+
+	found.loadTestRefused = without.has(omitMarked)
+	if without.has(omitShift) {
+		found.ignoredShift = j.service.Shift.Name
+	}
 	return resource, found, nil
 }
 
@@ -134,13 +140,13 @@ func (j routeJob) fit() (Resource, troubles, error) {
 func (j routeJob) effect(part omission) string {
 	switch s := j.service; {
 	case part == omitMarked && j.view.hasTwins(s) && !j.dubbo:
-		return "the calls of the load test are refused" // the controller of LoadTests looks for these words
+		return reason.LoadTestRefusedText
 	case part == omitFreeze && s.Units != nil && slices.ContainsFunc(s.Units.Ranges, func(r catalog.Range) bool { return r.Frozen }):
 		return "only guards and stores refuse the writes of frozen shards"
 	case part == omitLanes && len(j.pools.lanes) > 0:
 		return "lanes get no calls"
 	case part == omitShift && s.Shift != nil:
-		return "TrafficShift " + s.Shift.Name + " is ignored" // the controller of TrafficShifts looks for these words
+		return reason.ShiftIgnoredText(s.Shift.Name)
 	case part == omitRules && (s.Routes != nil || s.Policy != nil && len(s.Policy.Routes) > 0):
 		return "the routes of the policy and of the Gateway API are ignored"
 	case part == omitPolicy && s.Policy != nil:

@@ -168,6 +168,9 @@ func TestRoutesThatAreTooLargeRefuseTheLoadTestFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 		if expectSameRealRoutes(t, before.routes[0], now.routes[0]); strings.HasPrefix(now.reduced, "the calls of the load test are refused, because") {
+			if !now.loadTestRefused {
+				t.Error("only the message says that the load test is refused")
+			}
 			return
 		}
 	}

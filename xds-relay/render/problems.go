@@ -15,9 +15,15 @@ type troubles struct {
 	refused string
 	// reduced says what the resources leave out.
 	reduced string
+	// loadTestRefused and ignoredShift are the parts of reduced on which controllers act.
+	loadTestRefused bool
+	ignoredShift    string
 }
 
 func (t *troubles) add(more troubles) {
+	t.loadTestRefused = t.loadTestRefused || more.loadTestRefused
+	t.ignoredShift = cmp.Or(t.ignoredShift, more.ignoredShift)
+
 	if t.refused = cmp.Or(t.refused, more.refused); !strings.Contains(t.reduced, more.reduced) {
 		t.reduced = join("; ", t.reduced, more.reduced)
 	}
@@ -39,6 +45,9 @@ func (r rendering) sampled() string {
 type Problem struct {
 	// Reason is a reason of v1alpha1.ConditionServed.
 	Service, Reason, Message string
+	// LoadTestRefused means that the routes leave out the load test. IgnoredShift names a TrafficShift that they leave out.
+	LoadTestRefused bool
+	IgnoredShift    string
 }
 
 // Problems returns the results of Failed and Refused for operators: each with its service, and with what it means for calls.
@@ -51,15 +60,17 @@ func (r *Renderer) Problems() (all []Problem) {
 			services, effect = r.public, "gateways keep their previous hosts and keys, and have none after a restart of the relay"
 		}
 		for _, service := range services {
-			all = append(all, Problem{service, v1alpha1.ReasonNotServed, fmt.Sprintf("%s: %v", effect, f.Err)})
+			all = append(all, Problem{Service: service, Reason: v1alpha1.ReasonNotServed, Message: fmt.Sprintf("%s: %v", effect, f.Err)})
 		}
 	}
 	for _, f := range r.Refused() {
-		reason := v1alpha1.ReasonPartlyServed
-		if errors.Is(f.Err, ErrRefused) {
-			reason = v1alpha1.ReasonNotServed
+		p := Problem{Service: f.Service, Reason: v1alpha1.ReasonNotServed, Message: f.Err.Error()}
+		if !errors.Is(f.Err, ErrRefused) {
+			p.Reason = v1alpha1.ReasonPartlyServed
+			p.LoadTestRefused = r.served[f.Service].loadTestRefused
+			p.IgnoredShift = r.served[f.Service].ignoredShift
 		}
-		all = append(all, Problem{f.Service, reason, f.Err.Error()})
+		all = append(all, p)
 	}
 	return all
 }

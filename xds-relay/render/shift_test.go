@@ -18,6 +18,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process/suite"
 )
 
@@ -232,6 +233,11 @@ func TestRoutesThatAShiftMakesTooLargeAreRenderedWithoutIt(t *testing.T) {
 		w.policy(*parsePolicy(t, "failover: [{scope: Center}], split: ["+split+"], routes: ["+strings.Repeat("{match: {path: {prefix: /a}}}, ", 16)+"]"))
 		w.shift(steering("table: [{from: hz-a, to: {" + row + "}}], " + test.fields))
 		update()
+		for _, p := range r.Problems() {
+			if _, name := reason.OfRelayProblem(p.Message); p.IgnoredShift != name {
+				t.Errorf("got the ignored shift %q, but released servers read %q", p.IgnoredShift, name)
+			}
+		}
 		if got := fmt.Sprint(r.Refused()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}

@@ -11,6 +11,8 @@ import (
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // Kubernetes applies no admission policy to admission policies, so the manifest of a second name can replace them or add its own. That
@@ -71,7 +73,7 @@ func (c Config) importsPolicy() []runtime.Object {
 				"Pentad's agent may write only Services named import-*, and may not expose them"),
 			rule(fmt.Sprintf(`object == null || (request.resource.resource == "serviceentries" ? %s : %s)`,
 				selected(c.ServiceEntryNamespaces), selected(c.ImportNamespaces)),
-				"the manifest of Pentad's agent doesn't select this namespace: apply the manifest that `pentad cluster upgrade` prints"),
+				"the manifest of Pentad's agent doesn't select this namespace: "+reason.UpgradeManifestText),
 		},
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // clock measures one activity, as far as this leader has watched it.
@@ -71,7 +72,7 @@ func (r *run) soak(c *clock, present []*member, l lag) lag {
 		good, bad, why = r.Judge(judged, c.began)
 	}
 	if bad {
-		fail(r.status, "a check has failed: "+why)
+		fail(r.status, reason.CheckFailedText+why)
 		return l
 	}
 	if l.kind != noLag || len(judged) == 0 {

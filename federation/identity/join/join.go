@@ -16,6 +16,7 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/identitypb"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/peering"
 )
@@ -99,10 +100,15 @@ func (c *Config) tokenToRedeem(f folder, owner string, log *slog.Logger) (_ *Tok
 		if !errors.Is(invalid, os.ErrNotExist) {
 			err = fmt.Errorf("%w (and %w)", err, invalid)
 		}
-		return nil, false, process.Usagef("join.tokenFile: %w: make a token with `pentad token create`", err)
+		return nil, false, &process.UsageError{Err: &reason.RemedyError{
+			Cause:  fmt.Errorf("join.tokenFile: %w", err),
+			Remedy: "make a token with `pentad token create`",
+		}}
 	case f.isUsed(token):
-		return nil, false, process.Usagef("join.tokenFile: %s was used already, and %w: make a new token with `pentad token create`",
-			c.TokenFile, invalid)
+		return nil, false, &process.UsageError{Err: &reason.RemedyError{
+			Cause:  fmt.Errorf("join.tokenFile: %s was used already, and %w", c.TokenFile, invalid),
+			Remedy: "make a new token with `pentad token create`",
+		}}
 	case token.Identity != owner:
 		return nil, false, process.Usagef("join.tokenFile: %s is for %s, this process is %s", c.TokenFile, token.Identity, owner)
 	}

@@ -3,7 +3,6 @@ package changecontrol
 import (
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 const (
@@ -99,7 +99,7 @@ func (v *Verdict) count(object v1alpha1.Object, a v1alpha1.Approval, glass *v1al
 		first := agreeing[other].Approval
 		first.Waits = false
 		v.settle(a)
-		v.By, v.Approvals = first.By+" and "+a.By, append(v.Approvals, first, a)
+		v.By, v.Approvals = reason.Approvers(first.By, a.By), append(v.Approvals, first, a)
 	case glass != nil && !subjectOf(object).standing: // a standing approval would outlast the hour
 		a.BreakGlass = glass.Reason
 		v.settle(a)
@@ -120,7 +120,7 @@ func (v *Verdict) settle(decided v1alpha1.Approval) {
 
 // repeatedBy returns both names if the user was the second person in a run's last decision. The run then recognizes a repeated request.
 func repeatedBy(object v1alpha1.Object, user string) string {
-	if both := subjectOf(object).lastBy; strings.HasSuffix(both, " and "+user) {
+	if both := subjectOf(object).lastBy; reason.IsSecondApprover(both, user) {
 		return both
 	}
 	return user

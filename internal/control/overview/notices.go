@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/consensus"
 	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/internal/foundation/elide"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 const (
@@ -97,7 +98,7 @@ func (all Servers) refused() []Notice {
 
 // reasonOf returns the same text for both ends of a refused connection.
 func reasonOf(r consensus.Refusal) string {
-	return strings.TrimPrefix(strings.TrimPrefix(r.Reason, consensus.ErrPeer.Error()+": "), "it says: ")
+	return strings.TrimPrefix(strings.TrimPrefix(r.Reason, consensus.ErrPeer.Error()+": "), reason.PeerSaysText+" ")
 }
 
 // differ says which servers hold different data, as the leader reports.

@@ -35,9 +35,6 @@ func standing(s *Status) []uint64 {
 // availableWithin is the longest time since the leader heard a voter for which that voter counts as available.
 const availableWithin = 2 * time.Second
 
-// missingVoters begins the list of unavailable voters in a verdict's message.
-const missingVoters = "; missing: "
-
 // Verdict says whether the servers of one Raft cluster accept writes.
 type Verdict struct {
 	Cluster string `json:"cluster"`
@@ -48,10 +45,12 @@ type Verdict struct {
 	Message string `json:"message"`
 	// Stalled means that a majority answers the leader, but commits wait for voters whose logs are behind.
 	Stalled bool `json:"stalled,omitempty"`
+
+	lacksVoters bool
 }
 
 // Missing reports whether there is a leader that lacks some voters.
-func (v Verdict) Missing() bool { return strings.Contains(v.Message, missingVoters) }
+func (v Verdict) Missing() bool { return v.lacksVoters }
 
 // Verdicts returns a verdict for each Raft cluster whose servers answered, the largest first.
 func (all Servers) Verdicts() []Verdict {
@@ -154,7 +153,8 @@ func underLeader(leader *Status, full []string) Verdict {
 	}
 
 	if len(missing) > 0 {
-		v.Message += missingVoters + strings.Join(missing, ", ")
+		v.lacksVoters = true
+		v.Message += "; missing: " + strings.Join(missing, ", ")
 	}
 	return v
 }

@@ -32,6 +32,9 @@ func TestVotersCountOnlyWhileTheyConfirmEntries(t *testing.T) {
 		}
 
 		got := Servers{leader}.Verdicts()[0]
+		if want := c.c.Delay != busy.Delay; got.Missing() != want {
+			t.Errorf("%s: Missing is %v, want %v", got.Message, got.Missing(), want)
+		}
 		if got.Writes != c.writes || got.Stalled != (c.writes == "unknown") || !strings.Contains(got.Message, c.says) {
 			t.Errorf("got %+v, want %s and %q", got, c.writes, c.says)
 		}

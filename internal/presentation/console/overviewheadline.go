@@ -2,7 +2,6 @@ package console
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/internal/control/overview"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // headline says whether all users can write, and if not who, since when and what to do. It puts the conclusions of package overview into
@@ -111,13 +111,11 @@ func (e *estate) outageHeadline(v *view, g overview.Group) (h headline, who stri
 	return h, someNames(v, slices.Sorted(maps.Keys(names)))
 }
 
-// advisedCommand finds the command in a remedy. The console links to the plan that the server advises, and never chooses one itself.
-var advisedCommand = regexp.MustCompile("`pentad (recovery start|recovery approve|recovery explain|switchover explain) ([a-z0-9][a-z0-9.-]*)")
-
-// adviceFor returns the remedy of an outage in the user's language, with a link if a screen helps.
+// adviceFor returns the remedy of an outage in the user's language, with a link if a screen helps. The console links to the plan that the
+// server advises, and never chooses one itself.
 func (e *estate) adviceFor(v *view, o answers.Outage) (advice, label, path string) {
-	if found := advisedCommand.FindStringSubmatch(o.Remedy); found != nil {
-		switch name := found[2]; found[1] {
+	if command, name := reason.AdvisedCommand(o.Remedy); command != "" {
+		switch command {
 		case "recovery start":
 			return v.T("To move them, start the recovery plan %s as a Disaster.", name), v.T("Open the plan"), "/recovery/plans/" + name
 		case "recovery approve":

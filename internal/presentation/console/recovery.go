@@ -14,12 +14,12 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/internal/presentation/audit/remote"
 	"pentad.dev/pentad/internal/presentation/recoveryexplain"
 	"pentad.dev/pentad/internal/presentation/recoveryreport"
 	"pentad.dev/pentad/internal/presentation/timeline"
 	"pentad.dev/pentad/process"
-	"pentad.dev/pentad/unitization/recovery"
 )
 
 const plansPath, runsPath, switchoversPath = "/recovery/plans/", "/recovery/runs/", "/recovery/switchovers/"
@@ -66,7 +66,7 @@ func summarizeRun(v *view, r *v1alpha1.Recovery) runSummary {
 	case v1alpha1.RecoveryHeld:
 		s.tone = bad
 	case v1alpha1.RecoveryDone:
-		if s.tone = good; r.Status.Message != recovery.AllDone {
+		if s.tone = good; reason.OfStatus(r.Status.Message) != reason.AsPlanned {
 			s.tone, s.state = warn, v.T("Done, with problems")
 		}
 	}

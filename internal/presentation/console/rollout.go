@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application/rollout"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 func showApplication(v *view) (templ.Component, error) {
@@ -134,10 +135,10 @@ func rolloutStages(v *view, step v1alpha1.RolloutStep) string {
 
 // rolloutCheckState is never good, because the status names only a check that has failed, or that holds the rollout.
 func rolloutCheckState(v *view, s *v1alpha1.ApplicationStatus, i int) (tone, string) {
-	switch field := fmt.Sprintf("spec.rollout.checks[%d]", i); {
-	case strings.Contains(s.Failure, "a check has failed: "+field):
+	switch reason.OfRolloutCheck(i, s.Failure, s.Message) {
+	case reason.CheckFailed:
 		return bad, v.T("Failed")
-	case strings.Contains(s.Message, field):
+	case reason.CheckHolds:
 		return unknown, v.T("Unknown")
 	}
 	return neutral, v.T("Nothing reported")

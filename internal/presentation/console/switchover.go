@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/a-h/templ"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +12,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/internal/presentation/recoveryreport"
 	"pentad.dev/pentad/internal/presentation/timeline"
 )
@@ -30,7 +30,7 @@ func summarizeSwitchover(v *view, o *v1alpha1.Switchover) runSummary {
 		s.tone, s.state, s.waiting = warn, v.T("Awaits approval"), true
 	case s.running:
 		s.tone = busy
-	case phase == v1alpha1.PhaseDone && strings.HasPrefix(s.message, v1alpha1.SwitchoverUnserved):
+	case phase == v1alpha1.PhaseDone && reason.OfStatus(s.message) == reason.Unserved:
 		s.tone, s.state = warn, v.T("Done, with problems")
 	case phase == v1alpha1.PhaseDone:
 		s.tone = good

@@ -4,13 +4,15 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // resetReason is why a primary is errant after RESET MASTER. It uses sequence numbers again, so replicas take new transactions for old ones.
-const resetReason = "has had its binlog reset while it was the primary, so its replicas may lack transactions"
+const resetReason = reason.MariaDBResetText
 
 // tornReason is why an old primary is errant if its tables and its binlog may not have the same commits.
-const tornReason = "has crashed as the primary without sync_binlog = 1 and innodb_flush_log_at_trx_commit = 1, so its binlog and its tables may differ"
+const tornReason = reason.MariaDBTornText
 
 // binlogNote identifies the binlog with which a primary was opened. A binlog proves nothing about lost writes unless it is still that one.
 type binlogNote struct {

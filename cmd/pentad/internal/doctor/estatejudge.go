@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 const inPods = "for a pod, see docs/guides/run/doctor.md#a-pod"
@@ -212,7 +213,8 @@ func (r *report) clusters(s Summary) {
 
 // stopsWork reports whether a failure concerns a source or permits. A cluster keeps working with other failures, such as port conflicts.
 func stopsWork(failure string) bool {
-	return strings.HasPrefix(failure, "source ") || strings.HasPrefix(failure, "permits:")
+	code := reason.OfClusterFailure(failure)
+	return code == reason.SourceFailed || code == reason.NoPermits
 }
 
 // relays checks that both relays of a Kubernetes cluster are connected. The agent works without them, but data planes don't.

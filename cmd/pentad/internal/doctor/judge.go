@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/internal/control/checkup"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 const (
@@ -106,21 +107,18 @@ func (r *report) clocks(subject string, clocks map[string]*offset, far result) {
 func (r *report) route(from string, route checkup.Route) {
 	t := r.on("route", route.To+" "+route.Port)
 	message := fmt.Sprintf("%s from %s: %s", route.Address, from, route.Error)
-	has := func(texts ...string) bool { // the errors of servers arrive as text
-		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(route.Error, text) })
-	}
-	switch {
+	switch code := reason.OfConnection(route.Error); {
 	case route.Error == "":
 		t.ok("%s answers %s", route.Address, from)
 	case route.Early:
 		t.add(unknown, message, "try again when the servers run")
-	case has("connection refused"):
+	case code == reason.ConnectionRefused:
 		t.add(failed, message, "start "+route.To+"; if it runs, correct this address, or the firewall that rejects it")
-	case has("x509", "certificate"):
+	case code == reason.BadCertificate:
 		t.add(failed, message, "give both ends valid certificates from the same CA; "+see("a-certificate-is-refused"))
-	case has("lookup "):
+	case code == reason.UnknownHost:
 		t.add(failed, message, "correct the host name, or the caller's DNS")
-	case has("the call was for", "it says:", "belongs to cluster", "clock"):
+	case code == reason.PeerRefused:
 		t.add(failed, message, see("servers-refuse-each-other"))
 	default:
 		t.add(failed, message, "open the port in the firewalls, and check the routes in both directions; if nobody reaches "+route.To+", it is down or hangs")

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
-	"strings"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -90,12 +90,21 @@ func (s *recoveryStart) run(cmd *cobra.Command, c *client.Client, _ []string) er
 	switch {
 	case err == nil:
 		return followRecovery(cmd, c, approved)
-	case exit.Status(err) != exit.Usage, strings.Contains(err.Error(), "planHash"): // these errors say how to go on with this run
+	case exit.Status(err) != exit.Usage, refusesPlanHash(err): // these errors say how to go on with this run
 		return err
 	case created && deleteUnapproved(context.WithoutCancel(cmd.Context()), c, r) == nil:
 		return fmt.Errorf("%w. Nothing was changed", err)
 	}
 	return fmt.Errorf("%w. The run still exists: see `pentad recovery explain %s`", err, r.Name)
+}
+
+// refusesPlanHash reports whether the API server has refused the hash of an approval.
+func refusesPlanHash(err error) bool {
+	refusal, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || refusal.ErrStatus.Details == nil {
+		return false
+	}
+	return slices.ContainsFunc(refusal.ErrStatus.Details.Causes, func(c metav1.StatusCause) bool { return c.Field == "planHash" })
 }
 
 // findOrCreateRecovery returns the run for a spec. Its name follows from the existing runs. So if two operators start at once, or an answer

@@ -20,9 +20,9 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/backoff"
-	"pentad.dev/pentad/unitization/recovery"
 )
 
 const (
@@ -100,7 +100,7 @@ func concludeRecovery(out io.Writer, r *v1alpha1.Recovery) error {
 	if !r.Spec.Failback {
 		fmt.Fprintf(out, "`pentad recovery failback %s` returns to %s.\n", r.Spec.Plan, r.Status.Evacuate.Place())
 	}
-	if r.Status.Message != recovery.AllDone {
+	if reason.OfStatus(r.Status.Message) != reason.AsPlanned {
 		return exit.Errorf(exit.Flawed, "%s", recoveryState(r))
 	}
 	plain.Line(out, "%s", recoveryState(r))

@@ -4,7 +4,6 @@ package shift
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 	_ "time/tzdata" // the time zones of shifts, for machines and images without a database of them
 
@@ -15,8 +14,8 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/object"
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process/backoff"
-	"pentad.dev/pentad/unitization/shift"
 )
 
 // NewCommand returns pentad shift.
@@ -107,7 +106,7 @@ func reviewShift(cmd *cobra.Command, c *client.Client, name, hash string) (strin
 // explainTried gives agents a few seconds to try the queries of a new shift.
 func explainTried(cmd *cobra.Command, c *client.Client, name string) (*answers.Shift, error) {
 	const rounds = 5
-	untried := func(c answers.ShiftCheck) bool { return strings.HasSuffix(c.Why, shift.NotTried) }
+	untried := func(c answers.ShiftCheck) bool { return reason.OfShiftCheck(c.Why) == reason.CheckNotTried }
 	for round := 0; ; round++ {
 		found, err := c.TrafficShifts().Explain(cmd.Context(), name)
 		if err != nil || round == rounds || !slices.ContainsFunc(found.Checks, untried) {

@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/cmd/pentad/internal/store"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process"
 )
 
@@ -80,7 +81,7 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 	if cli.WriteWaiting(out, s); len(s.Status.Approvals) > 0 && s.Status.ApprovedBy != "" {
 		plain.Line(out, "approved by %s", s.Status.ApprovedBy)
 	}
-	if strings.HasPrefix(s.Status.Message, v1alpha1.SwitchoverUnserved) {
+	if reason.OfStatus(s.Status.Message) == reason.Unserved {
 		fmt.Fprintln(out, "This was the state when it ended. `pentad status` shows the present one.")
 	}
 	if s.Status.Message != "" {

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/federation/internal/checks"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/unitization/shift"
 )
 
@@ -54,7 +55,7 @@ func (c *checker) judge(app *v1alpha1.Application, clusters []string, reports ma
 		} else if of = c.judgeCalls(check, s); of.Is != shift.Bad && !c.expectsCalls(app.Status.Rollout) {
 			of = uncalled
 		}
-		verdict = shift.Worst(checks.About(fmt.Sprintf("spec.rollout.checks[%d]", i), of), verdict)
+		verdict = shift.Worst(checks.About(reason.RolloutCheck(i), of), verdict)
 	}
 	return verdict.Is == shift.Good, verdict.Is == shift.Bad, verdict.Why
 }

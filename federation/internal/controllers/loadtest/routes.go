@@ -3,7 +3,6 @@ package loadtest
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/survey"
@@ -15,8 +14,7 @@ func judgeRoutes(chain []string, serving survey.Serving) (unrouted, warning stri
 	for _, p := range serving.Problems {
 		inChain := slices.Contains(chain, p.Service)
 		switch {
-		// Only the message says which part of the routes a relay leaves out.
-		case inChain && (p.Reason != v1alpha1.ReasonPartlyServed || strings.Contains(p.Message, "the calls of the load test are refused")):
+		case inChain && (p.Reason != v1alpha1.ReasonPartlyServed || p.LoadTestRefused):
 			unrouted = cmp.Or(unrouted, "data planes may lack the test's routes for "+p.String())
 		case inChain, p.Service == "":
 			warning = cmp.Or(warning, "relays report a problem that may distort the result: "+p.String())

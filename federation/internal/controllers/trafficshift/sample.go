@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
@@ -196,10 +195,10 @@ func (s *sampler) addService(sample *shift.Sample, o Subject, name string, expor
 	sample.Services[name], sample.Calls[name] = service, calls
 }
 
-// addProblems adds the worst problems that relays have with a service. Only the message says which part of the routes a relay leaves out.
+// addProblems adds the worst problems that relays have with a service.
 func addProblems(service *shift.Service, shiftName string, problems []survey.Problem) {
 	for _, p := range problems {
-		if p.Reason == v1alpha1.ReasonNotServed || strings.Contains(p.Message, "TrafficShift "+shiftName+" is ignored") {
+		if p.Reason == v1alpha1.ReasonNotServed || p.IgnoredShift != "" && p.IgnoredShift == shiftName {
 			service.Unserved = cmp.Or(service.Unserved, p.Detail())
 		} else {
 			service.Impaired = cmp.Or(service.Impaired, p.Detail())

@@ -1,12 +1,20 @@
 package trafficshift
 
 import (
+	"iter"
 	"testing"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/survey"
 	"pentad.dev/pentad/unitization/shift"
 )
+
+type noClusters struct{ v1alpha1.Lookup }
+
+func (noClusters) Clusters() iter.Seq[*v1alpha1.Cluster] {
+	return func(func(*v1alpha1.Cluster) bool) {}
+}
 
 func TestOnlyProblemsThatWithholdWeightsHoldAShift(t *testing.T) {
 	for _, c := range []struct {
@@ -20,7 +28,8 @@ func TestOnlyProblemsThatWithholdWeightsHoldAShift(t *testing.T) {
 		{v1alpha1.ReasonDataPlaneRejects, "unknown field", false},
 	} {
 		var got shift.Service
-		addProblems(&got, "sale", []survey.Problem{{Reason: c.reason, Message: c.message}})
+		reports := map[string][]load.Problem{"a/relay": {{Reason: c.reason, Message: c.message}}}
+		addProblems(&got, "sale", survey.NewServing(reports, noClusters{}).Problems)
 		if (got.Unserved != "") != c.holds || (got.Impaired != "") == c.holds {
 			t.Errorf("%+v: got unserved %q and impaired %q", c, got.Unserved, got.Impaired)
 		}

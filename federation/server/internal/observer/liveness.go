@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/internal/control/overview"
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process/beat"
 )
 
@@ -121,7 +122,7 @@ func (s *Observer) undeclared() (names []string) {
 func (s *Observer) failures(cluster string) []string {
 	var all []string
 	for source, problem := range s.sourceFailures(cluster) {
-		all = append(all, fmt.Sprintf("source %s: %s", source, problem))
+		all = append(all, reason.SourceFailedText+source+": "+problem)
 	}
 	for r := range s.reports(cluster, model.KindStoreReport) {
 		if said, err := model.DecodeStoreReport(r.Key, r.Value); err == nil && said.GetError() != "" {

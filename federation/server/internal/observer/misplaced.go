@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/reason"
 )
 
 // reportedFor is how long the status shows a refusal.
@@ -40,7 +41,8 @@ func (m *misplaced) failures(c *v1alpha1.Cluster, now time.Time) []string {
 	if now.Sub(last.at) > reportedFor || last.name == c.Spec.Center {
 		return nil
 	}
-	return []string{fmt.Sprintf("permits: a relay or the agent gets none, because it has center %.63q, but the Cluster is in %q: "+
+	return []string{fmt.Sprintf(reason.NoPermitsText+" a relay or the agent gets none, "+
+		"because it has center %.63q, but the Cluster is in %q: "+
 		"correct center in its configuration or Helm values", last.name, c.Spec.Center)}
 }
 

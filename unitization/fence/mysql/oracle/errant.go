@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 
+	"pentad.dev/pentad/internal/foundation/reason"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -17,8 +18,8 @@ const flagVariable, flagValue = "clone_valid_donor_list", "errant.invalid:1"
 
 const (
 	copyAnew    = "stop its keeper, empty its data directory, and start the keeper again"
-	resetReason = "has had its binlog reset or replaced, so its GTIDs don't describe its data"
-	tornReason  = "has crashed without sync_binlog = 1 and innodb_flush_log_at_trx_commit = 1, so its binlog and its tables may differ"
+	resetReason = reason.MySQLResetText
+	tornReason  = reason.MySQLTornText
 )
 
 // origin says which of the member's transactions belong to the store. A member is errant if its data may differ from the store's history.
