@@ -50,7 +50,8 @@ var (
 	// messageName matches the names of fields, methods and variables that hold text for people.
 	messageName = regexp.MustCompile(`^(Get)?(Error|[mM]essage|[wW]hy|[fF]ailure|[pP]roblem|Detail|Finding|Remedy|Waits)$`)
 	// searchName matches the functions of strings and regexp that look for something in a text.
-	searchName = regexp.MustCompile(`^(Contains|Count|Has(Prefix|Suffix)|Cut(Prefix|Suffix)?|(Last)?Index|EqualFold|MatchString|Find\w*String\w*)$`)
+	searchName = regexp.MustCompile(`^(Contains|Count|Has(Prefix|Suffix)|Cut(Prefix|Suffix)?|(Last)?Index|` +
+		`EqualFold|MatchString|Find\w*String\w*)$`)
 	// sentence matches a literal with at least two words.
 	sentence = regexp.MustCompile(`\pL[,:]? \pL`)
 )

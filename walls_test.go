@@ -38,19 +38,35 @@ var walls = []wall{
 	{"internal/presentation/interpret", []string{"crds", "unitization/route"}},
 	{"internal/control/changecontrol", []string{"crds", "federation/application/rollout"}},
 	{"internal/presentation/storestate", []string{"crds"}},
-	{"internal/presentation/console", []string{"client", "federation/application", "unitization/shift", "crds", "internal", "process", "federation/stores", "unitization/recovery", "unitization/route"}},
+	{"internal/presentation/console", []string{
+		"client", "federation/application", "unitization/shift", "crds", "internal", "process", "federation/stores",
+		"unitization/recovery", "unitization/route",
+	}},
 	{"federation/feed", []string{"process/backoff", "process/beat", "process/peering"}},
 	{"federation/level", nil},
 	{"federation/load", []string{"federation/feed", "process/beat"}},
 	{"federation/model", []string{"federation/feed"}},
 	{"federation/consensus", []string{"internal/foundation/stall", "process/backoff"}},
-	{"federation/internal", []string{"internal/foundation/mark", "internal/control/checkup", "internal/control/changecontrol", "federation/hook", "federation/entry", "federation/application", "federation/intent", "federation/feed", "federation/load", "federation/model", "federation/catalog", "federation/survey", "federation/tiers", "federation/registries", "federation/stores", "crds", "unitization"}},
-	{"federation/intent", []string{"internal/foundation/audit", "internal/control/changecontrol", "federation/internal/adoption", "federation/internal/contract", "federation/internal/controllers", "federation/feed", "federation/level", "federation/model", "crds", "unitization/route", "unitization/permit", "unitization/shift", "unitization/switchover"}},
+	{"federation/internal", []string{
+		"internal/foundation/mark", "internal/control/checkup", "internal/control/changecontrol", "federation/hook",
+		"federation/entry", "federation/application", "federation/intent", "federation/feed", "federation/load",
+		"federation/model", "federation/catalog", "federation/survey", "federation/tiers", "federation/registries",
+		"federation/stores", "crds", "unitization",
+	}},
+	{"federation/intent", []string{
+		"internal/foundation/audit", "internal/control/changecontrol", "federation/internal/adoption",
+		"federation/internal/contract", "federation/internal/controllers", "federation/feed", "federation/level",
+		"federation/model", "crds", "unitization/route", "unitization/permit", "unitization/shift",
+		"unitization/switchover",
+	}},
 	{"federation/application", []string{"federation/feed", "federation/model", "crds", "unitization/switchover"}},
 	{"federation/application/link", []string{"federation/feed", "federation/identity", "process/backoff", "process/peering"}},
 	{"federation/events", []string{"crds"}},
 	{"federation/hook", nil},
-	{"federation/reports", []string{"internal/foundation/storehook", "federation/application", "federation/entry", "federation/hook", "federation/feed", "federation/model"}},
+	{"federation/reports", []string{
+		"internal/foundation/storehook", "federation/application", "federation/entry", "federation/hook", "federation/feed",
+		"federation/model",
+	}},
 	{"federation/entry", []string{"crds"}},
 	{"federation/internal/routes", []string{"crds", "federation/internal/controllers", "internal/foundation"}},
 	{"federation/apiserver", []string{
@@ -60,9 +76,18 @@ var walls = []wall{
 		"process/beat",
 	}},
 	{"federation/tiers", []string{"federation/catalog", "federation/model", "crds", "process/planted"}},
-	{"federation/internal/targets", []string{"federation/application", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/load", "federation/model", "crds", "process/beat"}},
-	{"federation/survey", []string{"federation/application", "federation/load", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
-	{"federation/whereis", []string{"federation/load", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed", "federation/model", "crds"}},
+	{"federation/internal/targets", []string{
+		"federation/application", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed",
+		"federation/load", "federation/model", "crds", "process/beat",
+	}},
+	{"federation/survey", []string{
+		"federation/application", "federation/load", "federation/catalog", "federation/tiers", "federation/feed",
+		"federation/model", "crds",
+	}},
+	{"federation/whereis", []string{
+		"federation/load", "federation/survey", "federation/catalog", "federation/tiers", "federation/feed",
+		"federation/model", "crds",
+	}},
 	{"federation/catalog", []string{"federation/application", "federation/feed", "federation/model", "crds"}},
 	{"federation/discovery", []string{"federation/catalog", "federation/feed", "federation/model", "process/beat"}},
 	{"federation/identity", []string{"process"}},
@@ -70,8 +95,14 @@ var walls = []wall{
 	{"federation/backup", nil},
 	{"federation/sim", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev/sample"}},
 	{"federation/registries", []string{"federation/feed", "federation/model", "crds"}},
-	{"federation/stores", []string{"federation/feed", "federation/model", "crds", "unitization/fence", "unitization/recovery", "unitization/switchover"}},
-	{"federation/controller", []string{"federation/survey", "federation/internal/conditions", "federation/internal/outage", "federation/registries", "federation/stores", "federation/intent", "federation/feed", "federation/model", "crds", "unitization"}},
+	{"federation/stores", []string{
+		"federation/feed", "federation/model", "crds", "unitization/fence", "unitization/recovery",
+		"unitization/switchover",
+	}},
+	{"federation/controller", []string{
+		"federation/survey", "federation/internal/conditions", "federation/internal/outage", "federation/registries",
+		"federation/stores", "federation/intent", "federation/feed", "federation/model", "crds", "unitization",
+	}},
 	{"federation/shifts", []string{"federation/internal", "federation/intent", "federation/feed", "federation/load", "crds"}},
 	{"internal/control/checkup", []string{"internal/foundation/storehook", "federation/identity", "process"}},
 	{"internal/foundation/audit", nil},
@@ -79,20 +110,34 @@ var walls = []wall{
 	{"internal/foundation/logring", nil},
 	{"internal/foundation/printable", nil},
 	{"internal/foundation/storehook", nil},
-	{"internal/tooling/loadtest", []string{"client", "crds", "internal/presentation/interpret", "internal/foundation/mark", "process", "unitization/route"}},
+	{"internal/tooling/loadtest", []string{
+		"client", "crds", "internal/presentation/interpret", "internal/foundation/mark", "process", "unitization/route",
+	}},
 	{"internal/tooling/loadtest/report", []string{"crds"}},
 	{"internal/foundation/signon", []string{"process"}},
 	{"internal/presentation/timeline", nil},
-	{"internal/presentation/recoveryreport", []string{"internal/presentation/timeline", "crds", "unitization/recovery", "unitization/switchover"}},
-	{"internal/control/overview", []string{"internal/control/changecontrol", "federation/catalog", "federation/consensus", "federation/feed", "federation/stores", "federation/survey", "crds", "process"}},
-	{"federation/server", []string{"internal/foundation/printable", "internal/foundation/storehook", "internal/foundation/stall", "internal/foundation/mark", "internal/foundation/audit", "internal/control/changecontrol", "federation", "internal/control/overview", "internal/control/checkup", "internal/foundation/logring", "internal/foundation/signon", "crds", "process", "unitization"}},
+	{"internal/presentation/recoveryreport", []string{
+		"internal/presentation/timeline", "crds", "unitization/recovery", "unitization/switchover",
+	}},
+	{"internal/control/overview", []string{
+		"internal/control/changecontrol", "federation/catalog", "federation/consensus", "federation/feed",
+		"federation/stores", "federation/survey", "crds", "process",
+	}},
+	{"federation/server", []string{
+		"internal/foundation/printable", "internal/foundation/storehook", "internal/foundation/stall",
+		"internal/foundation/mark", "internal/foundation/audit", "internal/control/changecontrol", "federation",
+		"internal/control/overview", "internal/control/checkup", "internal/foundation/logring",
+		"internal/foundation/signon", "crds", "process", "unitization",
+	}},
 	{"unitization", []string{"unitization", "process/backoff", "process/peering"}},
 	{"unitization/guard", []string{"unitization", "process/backoff", "internal/foundation/mark"}},
 	{"unitization/loadtest", []string{"internal/foundation/mark"}},
 	{"unitization/keeper", []string{"unitization", "federation/identity", "process"}},
 	{"unitization/keeper/fuse", []string{"process"}},
 	{"unitization/keeper/tokenfile", []string{"unitization/fence", "process"}},
-	{"unitization/keeper/link", []string{"unitization/fence", "unitization/keeper/keeperpb", "federation/identity", "process/outbound", "process/peering"}},
+	{"unitization/keeper/link", []string{
+		"unitization/fence", "unitization/keeper/keeperpb", "federation/identity", "process/outbound", "process/peering",
+	}},
 	{"unitization/fence/postgres", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
 	{"unitization/shift", []string{"unitization/switchover", "crds"}},
 	{"unitization/recovery", []string{"unitization/switchover", "unitization/shift", "crds"}},
@@ -102,8 +147,15 @@ var walls = []wall{
 	{"unitization/fence/quorum", []string{"unitization/fence", "process"}},
 	{"unitization/fence/patroni", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
 	{"unitization/fence/mysql", []string{"internal/foundation/deadpeer", "unitization/fence", "process"}},
-	{"xds-relay", []string{"federation/application", "federation/feed", "federation/level", "federation/load", "federation/model", "federation/catalog", "federation/discovery", "federation/identity", "unitization", "crds", "process"}},
-	{"xds-relay/render", []string{"internal/foundation/mark", "federation/application", "federation/feed", "federation/model", "federation/catalog", "federation/tiers", "unitization/route", "crds", "xds-relay/internal/headers", "xds-relay/internal/sample", "xds-relay/telemetry"}},
+	{"xds-relay", []string{
+		"federation/application", "federation/feed", "federation/level", "federation/load", "federation/model",
+		"federation/catalog", "federation/discovery", "federation/identity", "unitization", "crds", "process",
+	}},
+	{"xds-relay/render", []string{
+		"internal/foundation/mark", "federation/application", "federation/feed", "federation/model", "federation/catalog",
+		"federation/tiers", "unitization/route", "crds", "xds-relay/internal/headers", "xds-relay/internal/sample",
+		"xds-relay/telemetry",
+	}},
 	{"xds-relay/lrs", []string{"federation/load"}},
 	{"xds-relay/serve", []string{"federation/feed", "xds-relay/internal/sample"}},
 	{"xds-relay/bootstrap", []string{"internal/foundation/mark", "xds-relay/internal/headers", "xds-relay/telemetry"}},
@@ -111,9 +163,19 @@ var walls = []wall{
 	{"xds-relay/internal/sample", nil},
 	{"xds-relay/telemetry", nil},
 	{"xds-relay/upstreams", []string{"federation/feed", "federation/identity", "process", "xds-relay/serve"}},
-	{"agents", []string{"internal/foundation/storehook", "federation/hook", "federation/reports", "federation/entry", "federation/application", "federation/feed", "federation/level", "federation/model", "federation/catalog", "federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process"}},
-	{"agents/gatewayapi", []string{"agents/kubernetes", "agents/source", "federation/feed", "federation/model", "federation/catalog", "crds", "xds-relay/render"}},
-	{"sidecar", []string{"internal/foundation/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization", "xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve"}},
+	{"agents", []string{
+		"internal/foundation/storehook", "federation/hook", "federation/reports", "federation/entry",
+		"federation/application", "federation/feed", "federation/level", "federation/model", "federation/catalog",
+		"federation/discovery", "federation/tiers", "federation/identity", "unitization", "crds", "process",
+	}},
+	{"agents/gatewayapi", []string{
+		"agents/kubernetes", "agents/source", "federation/feed", "federation/model", "federation/catalog", "crds",
+		"xds-relay/render",
+	}},
+	{"sidecar", []string{
+		"internal/foundation/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization",
+		"xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve",
+	}},
 	{"client", []string{"crds", "process/backoff", "internal/foundation/mark"}},
 	{"dev", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
 	{"e2e-multicluster", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
@@ -130,22 +192,31 @@ var never = map[string][]string{
 
 // heavy lists the folders that may import a heavy dependency.
 var heavy = map[string][]string{
-	"github.com/hashicorp/raft":                      {"federation/consensus"},
-	"github.com/hashicorp/raft-wal":                  {"federation/consensus"},
-	"k8s.io/apiserver":                               {"federation/apiserver"},
-	"k8s.io/client-go":                               {"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi", "agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube"},
-	"sigs.k8s.io/kubefed/pkg/controller":             {"federation/application/placement"},
-	"sigs.k8s.io/mcs-api":                            {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
-	"github.com/envoyproxy/go-control-plane":         {"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill", "ops/bench/estate"},
-	"github.com/miekg/dns":                           {"agents/dns", "agents/internal/entries", "e2e-multicluster/bind"},
-	"github.com/spiffe/go-spiffe":                    {"federation/identity"},
-	"github.com/prometheus/client_golang":            nil, // every package may have metrics
-	"google.golang.org/grpc/xds":                     {"dev"},
-	"go.etcd.io/etcd":                                {"agents/etcd", "ops/bench", "unitization/fence/quorum", "e2e-multicluster/stores"},
-	"github.com/redis/go-redis":                      {"agents/redis"},
-	"github.com/go-zookeeper/zk":                     {"agents/zookeeper"},
-	"github.com/go-sql-driver/mysql":                 {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
-	"github.com/jackc/pgx":                           {"unitization/fence/postgres", "unitization/fence/patroni", "unitization/fence/internal/hba", "e2e-multicluster/stores", "dev"},
+	"github.com/hashicorp/raft":     {"federation/consensus"},
+	"github.com/hashicorp/raft-wal": {"federation/consensus"},
+	"k8s.io/apiserver":              {"federation/apiserver"},
+	"k8s.io/client-go": {
+		"federation/apiserver", "federation/internal/reconcile", "client", "agents/kubernetes", "agents/gatewayapi",
+		"agents/imports", "agents/istio", "agents/mcs", "agents/kubefed", "e2e-multicluster/kube",
+	},
+	"sigs.k8s.io/kubefed/pkg/controller": {"federation/application/placement"},
+	"sigs.k8s.io/mcs-api":                {"agents/kubernetes", "agents/mcs", "e2e-multicluster/kube"},
+	"github.com/envoyproxy/go-control-plane": {
+		"xds-relay/lrs", "xds-relay/render", "xds-relay/serve", "xds-relay/upstreams", "sidecar", "dev/drill",
+		"ops/bench/estate",
+	},
+	"github.com/miekg/dns":                {"agents/dns", "agents/internal/entries", "e2e-multicluster/bind"},
+	"github.com/spiffe/go-spiffe":         {"federation/identity"},
+	"github.com/prometheus/client_golang": nil, // every package may have metrics
+	"google.golang.org/grpc/xds":          {"dev"},
+	"go.etcd.io/etcd":                     {"agents/etcd", "ops/bench", "unitization/fence/quorum", "e2e-multicluster/stores"},
+	"github.com/redis/go-redis":           {"agents/redis"},
+	"github.com/go-zookeeper/zk":          {"agents/zookeeper"},
+	"github.com/go-sql-driver/mysql":      {"unitization/fence/mysql", "e2e-multicluster/stores", "dev"},
+	"github.com/jackc/pgx": {
+		"unitization/fence/postgres", "unitization/fence/patroni", "unitization/fence/internal/hba",
+		"e2e-multicluster/stores", "dev",
+	},
 	"github.com/tsenart/vegeta":                      {"internal/tooling/loadtest/send"},
 	"github.com/valyala/fasthttp":                    {"internal/tooling/loadtest/send"},
 	"github.com/chromedp":                            {"e2e-multicluster/browser"},
@@ -179,13 +250,19 @@ var pure = map[string][]string{
 	"federation/application": {
 		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
 	},
-	"unitization/shift":    {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand"},
-	"unitization/recovery": {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand"},
-	"unitization/permit":   {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "crypto/tls"},
+	"unitization/shift": {
+		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
+	},
+	"unitization/recovery": {
+		"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "math/rand", "math/rand/v2", "crypto/rand",
+	},
+	"unitization/permit": {"net", "net/http", "os", "io/fs", "os/exec", "google.golang.org/grpc", "crypto/tls"},
 }
 
 // shells are packages in a pure folder that may do I/O.
-var shells = []string{"unitization/permit/stream", "unitization/permit/permitpb", "federation/application/link", "federation/application/link/linkpb"}
+var shells = []string{
+	"unitization/permit/stream", "unitization/permit/permitpb", "federation/application/link", "federation/application/link/linkpb",
+}
 
 func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
 
