@@ -22,10 +22,17 @@ const (
 // waits for a lock.
 func Dial(ctx context.Context, address string, allowed outbound.AllowList) (net.Conn, error) {
 	conn, err := outbound.System().Dial(ctx, address, allowed)
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		watch(tcp)
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return conn, err
 	}
-	return conn, err
+	watch(tcp)
+
+	if idle := idleContextOf(ctx); idle != nil {
+		idle.restart()
+		return notingConn{tcp, idle}, nil
+	}
+	return tcp, nil
 }
 
 // watch ends at its first look after the connection was closed.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -76,7 +77,7 @@ func (c schedule) statusesAt(primary schedule) map[string]string {
 }
 
 func (d *Driver) askSchedule(ctx context.Context, m fence.Member) (schedule, error) {
-	ctx, cancel := context.WithTimeout(ctx, primaryLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, primaryLimit)
 	defer cancel()
 	s, err := d.remote(ctx, m)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	gomysql "github.com/go-sql-driver/mysql"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -91,7 +92,7 @@ type peer struct {
 
 // ask looks at another member.
 func (d *Driver) ask(ctx context.Context, m fence.Member, limit time.Duration) peer {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, limit)
 	defer cancel()
 	p := peer{Member: m}
 	s, err := d.remote(ctx, m)

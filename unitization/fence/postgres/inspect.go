@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
@@ -109,7 +110,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		return evidence
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, inspectLimit)
 	defer cancel()
 	var peers sync.WaitGroup
 	others := task.Others()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 )
 
@@ -123,7 +124,7 @@ func (d *Driver) refuseStale(ctx context.Context, step fence.Step) error {
 // furthest returns the other member with the most WAL, or nil, and the names of those that don't answer. A member counts only if its token lies
 // between since and the order's. One with an older token may have writes that a Disaster has given up.
 func (d *Driver) furthest(ctx context.Context, step fence.Step, system, since uint64) (best *survey, absent []string) {
-	ctx, cancel := context.WithTimeout(ctx, witnessLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, witnessLimit)
 	defer cancel()
 	others := step.Others()
 	surveys, errs := make([]*survey, len(others)), make([]error, len(others))

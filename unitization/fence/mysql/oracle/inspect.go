@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -52,7 +53,7 @@ type facts struct {
 
 // Inspect implements fence.Database.
 func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, inspectLimit)
 	defer cancel()
 	f := &facts{task: task, user: d.config.User}
 	if err := d.gather(ctx, f); err != nil {

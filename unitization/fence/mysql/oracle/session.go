@@ -8,6 +8,7 @@ import (
 
 	gomysql "github.com/go-sql-driver/mysql"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -89,7 +90,7 @@ type peer struct {
 
 // visit calls do with a session at another member.
 func (d *Driver) visit(ctx context.Context, m fence.Member, limit time.Duration, do func(context.Context, *session) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, limit)
 	defer cancel()
 	s, err := d.remote(ctx, m)
 	if err == nil {
