@@ -55,7 +55,8 @@ func (s Summary) Severity() int {
 			if !s.Vacant {
 				return 2
 			}
-		case NotExported, NotServed, CallsRefused, OutageCalls, OutageMoving, OutageSilent, OutageNoRelay, OutageNoGuard, OutagePrimary, OutageStandbys:
+		case NotExported, NotServed, CallsRefused, OutageCalls, OutageMoving, OutageSilent, OutageNoRelay, OutageNoGuard,
+			OutagePrimary, OutageStandbys, OutageTwoWriters:
 			return 2
 		}
 	}

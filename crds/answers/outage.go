@@ -66,6 +66,8 @@ const (
 	OutageNoGuard = "NoGuard"
 	// OutagePrimary means that the primary is down or closed, or that its state is unknown.
 	OutagePrimary = "PrimaryFails"
+	// OutageTwoWriters means that a database other than the primary accepts writes, or reports that it does.
+	OutageTwoWriters = "TwoWriters"
 	// OutageStandbys means that a Synchronous store has too few standbys to acknowledge a commit.
 	OutageStandbys = "TooFewStandbys"
 	// OutageStale means that relays can't render a service, or that data planes reject it.

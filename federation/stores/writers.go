@@ -71,7 +71,7 @@ func (c checker) outlivesProof(move Move) []answers.StoreCheck {
 // uncontrolled returns an outage if a member is seen to accept writes outside Pentad's control. It suggests no Disaster.
 func (c checker) uncontrolled() *answers.Outage {
 	if red := c.rivals(); len(red) > 0 {
-		return &answers.Outage{Reason: answers.OutagePrimary, Message: "TWO WRITERS: " + red[0].Finding, Remedy: red[0].Remedy}
+		return &answers.Outage{Reason: answers.OutageTwoWriters, Message: "TWO WRITERS: " + red[0].Finding, Remedy: red[0].Remedy}
 	}
 	if finding, remedy := c.unkept(); finding != "" && c.Store.Spec.MaintenanceOf(c.primary.Center) == nil {
 		return &answers.Outage{Reason: answers.OutagePrimary, Unknown: true, Message: finding, Remedy: remedy}

@@ -51,7 +51,10 @@ func writable(outages []answers.Outage) metav1.Condition {
 	var causes, remedies []string
 	for _, o := range outages[:min(len(outages), shown)] {
 		verdict := "no writes for "
-		if o.Unknown {
+		switch {
+		case o.Reason == answers.OutageTwoWriters:
+			verdict = "data at risk for "
+		case o.Unknown:
 			verdict = "unknown for "
 		}
 		if causes = append(causes, verdict+o.Subject()+": "+o.Message); !slices.Contains(remedies, o.Remedy) {

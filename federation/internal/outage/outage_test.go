@@ -29,7 +29,7 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 		"a short silence":        {func(e *estate) { e.freeze(6*time.Second, "a1") }, one + " Silent?; store db Silent?", "check the agent"},
 		"a second open webhook": {func(e *estate) {
 			e.facts.OpenWebhooks = map[string][]v1alpha1.StoreMember{"db": e.db.Spec.Members}
-		}, one + " " + answers.OutagePrimary + "?; store db " + answers.OutagePrimary + "?", "close the member in b1"},
+		}, one + " " + answers.OutageTwoWriters + "?; store db " + answers.OutageTwoWriters + "?", "close the member in b1"},
 		"an asynchronous store": {func(e *estate) {
 			e.freeze(time.Minute, "a1")
 			e.db.Spec.Replication = v1alpha1.ReplicationAsynchronous

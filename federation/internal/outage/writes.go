@@ -75,6 +75,7 @@ func (f *finder) ofWebhook(e stores.Evidence, cluster string) *answers.Outage {
 
 	for _, m := range f.OpenWebhooks[s.Name] {
 		if m.Center != s.Status.Primary && f.heard(m.Cluster) {
+			o.Reason = answers.OutageTwoWriters
 			o.Message = "TWO WRITERS are possible: the webhook in " + m.Center +
 				" reports an open primary, but the primary is in " + s.Status.Primary
 			o.Remedy = "close the member in " + m.Center + ", and compare the data of both"

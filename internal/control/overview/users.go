@@ -27,6 +27,8 @@ func (all Servers) Outages() answers.Outages {
 
 // Users sorts outages by what they mean for users.
 type Users struct {
+	// TwoWriters holds the stores in which a second database may accept writes, and their units.
+	TwoWriters Group
 	// Down holds confirmed write outages. Unknown holds possible outages that lack evidence.
 	Down, Unknown Group
 	// Services has the services in trouble, unless Down explains it.
@@ -46,11 +48,13 @@ type Group struct {
 
 // UsersOf sorts outages, and leaves out repetitions.
 func UsersOf(found answers.Outages) Users {
-	var down, unknown, services []answers.Outage
+	var twoWriters, down, unknown, services []answers.Outage
 	for _, o := range found.List {
 		switch {
 		case o.Kind == answers.KindService:
 			services = append(services, o)
+		case o.Reason == answers.OutageTwoWriters:
+			twoWriters = append(twoWriters, o)
 		case o.Unknown:
 			unknown = append(unknown, o)
 		default:
@@ -65,7 +69,7 @@ func UsersOf(found answers.Outages) Users {
 			return strings.HasSuffix(o.Message, s.Subject()+": "+s.Message)
 		})
 	})
-	return Users{groupOf(down), groupOf(unknown), groupOf(services)}
+	return Users{groupOf(twoWriters), groupOf(down), groupOf(unknown), groupOf(services)}
 }
 
 func groupOf(outages []answers.Outage) (g Group) {

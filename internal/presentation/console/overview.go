@@ -191,6 +191,7 @@ func (e *estate) concerns(v *view) []concern {
 		vacant.add(name, "/services/"+name, "")
 	}
 	return slices.DeleteFunc([]concern{
+		of(bad, v.T("Data at risk"), e.users.TwoWriters),
 		of(bad, v.T("Users can't write"), e.users.Down), of(unknown, v.T("Unknown whether users can write"), e.users.Unknown),
 		of(warn, v.T("Services in trouble"), e.users.Services), clusters, plans, applications, vacant,
 	}, func(c concern) bool { return len(c.lines) == 0 })

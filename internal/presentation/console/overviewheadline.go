@@ -41,7 +41,8 @@ func (e *estate) headline(v *view, m *estateMap) headline {
 // Without a quorum, the banner is the alarm.
 func (v *view) alarm() (headline, bool) {
 	e := estateOf(v)
-	if v.screen.path == "/" || v.contact.lost || v.contact.leaderless() || len(e.users.Down.Outages)+len(e.users.Unknown.Outages) == 0 {
+	outages := len(e.users.TwoWriters.Outages) + len(e.users.Down.Outages) + len(e.users.Unknown.Outages)
+	if v.screen.path == "/" || v.contact.lost || v.contact.leaderless() || outages == 0 {
 		return headline{}, false
 	}
 	return e.usersHeadline(v), true
@@ -55,6 +56,10 @@ func (e *estate) usersHeadline(v *view) headline {
 	case v.contact.lost:
 		return headline{tone: unknown, text: v.T("Unknown whether users can write"), since: v.contact.at,
 			advice: v.T("Check the servers, and the network between them and this console.")}
+	case len(e.users.TwoWriters.Outages) > 0:
+		h, who := e.outageHeadline(v, e.users.TwoWriters)
+		h.tone, h.text = bad, v.T("Two databases may accept the writes of %s", who)
+		return h
 	case len(e.users.Down.Outages) > 0:
 		h, who := e.outageHeadline(v, e.users.Down)
 		h.tone, h.text = bad, v.T("Users of %s can't write", who)
@@ -89,6 +94,7 @@ func (e *estate) outageHeadline(v *view, g overview.Group) (h headline, who stri
 	for _, o := range e.outages.List {
 		switch {
 		case o.Kind != first.Kind || o.Kind != answers.KindService && o.Unknown != first.Unknown:
+		case (o.Reason == answers.OutageTwoWriters) != (first.Reason == answers.OutageTwoWriters):
 		case o.Kind == v1alpha1.KindUnitization:
 			names[o.Unit] = true
 			for _, r := range o.Shards {
@@ -136,6 +142,8 @@ func (e *estate) adviceFor(v *view, o answers.Outage) (advice, label, path strin
 		return v.T("This console may be cut off, so check from another region. If no server has a leader, bring back a majority."), "", ""
 	case answers.OutageMoving:
 		return v.T("Decide who owns the restored shards and stores."), "", ""
+	case answers.OutageTwoWriters:
+		return v.T("Stop the database that is not the primary, and save its writes."), v.T("See the stores"), "/stores"
 	case answers.OutagePrimary, answers.OutageStandbys:
 		return v.T("Repair the store, or move its primary."), v.T("See the stores"), "/stores"
 	case answers.OutageNoRelay, answers.OutageNoGuard:

@@ -20,6 +20,7 @@ func writeOutages(out io.Writer, found answers.Outages, now time.Time) {
 	} else if len(found.List) == 0 {
 		plain.Line(out, "users: no outage%s", evidenceOf(found))
 	}
+	writeOutageGroup(out, "DATA AT RISK", users.TwoWriters, now)
 	writeOutageGroup(out, "USERS CAN'T WRITE", users.Down, now)
 	writeOutageGroup(out, "UNKNOWN whether users can write", users.Unknown, now)
 	writeOutageGroup(out, "SERVICES IN TROUBLE", users.Services, now)

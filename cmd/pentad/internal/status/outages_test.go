@@ -21,6 +21,10 @@ func TestTheStatusBeginsWithTheUsersWhoCantWrite(t *testing.T) {
 		{Kind: "Unitization", Name: "users", Message: "calls fail, and store db: silent", Remedy: "look"},
 		{Kind: "Store", Name: "db", Unknown: true, Message: "silent", Remedy: "look"},
 	}}
+	two := &answers.Outages{List: []answers.Outage{
+		{Kind: "Store", Name: "db", Since: since, Reason: answers.OutageTwoWriters, Message: "b is open", Remedy: "stop it"},
+	}}
+	const atRisk = "DATA AT RISK since 2030-01-01 03:00:00 UTC (45s ago):\n  - store db: b is open\n  => stop it\n"
 	const named = "USERS CAN'T WRITE since 2030-01-01 03:00:00 UTC (45s ago):\n  - users, shards 0-24 (unit rz01): hangzhou is silent\n  => move them\n"
 	of := func(raft consensus.Status, outages *answers.Outages) page {
 		return page{server: &server.Status{Name: "a", Raft: raft, Outages: outages}}
@@ -32,6 +36,7 @@ func TestTheStatusBeginsWithTheUsersWhoCantWrite(t *testing.T) {
 	}{
 		"a lost region":     {[]page{of(candidate, &answers.Outages{}), of(deposed, &answers.Outages{}), of(follower, lost)}, named},
 		"calls confirm it":  {[]page{of(follower, confirmed)}, "calls fail, and store db: silent\n  => look\n"},
+		"two writers":       {[]page{of(follower, two)}, atRisk},
 		"all is well":       {[]page{of(follower, &answers.Outages{Unitizations: 1, Services: 2})}, "users: no outage: all shards are open, all services have ready instances\n"},
 		"a vacant service":  {[]page{of(follower, &answers.Outages{Services: 2, Vacant: []string{"new"}})}, "\nservices without any instance: new\n"},
 		"no reports":        {[]page{of(follower, &answers.Outages{Services: 2, CallsUnknown: "X"})}, "whether calls fail is unknown, because X\n"},
