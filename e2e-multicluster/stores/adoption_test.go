@@ -14,21 +14,13 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/e2e-multicluster/released"
-	"pentad.dev/pentad/process/suite"
 )
 
 const lossyDisaster = "store move pair --to sh-a --mode Disaster --accept-data-loss"
 
 // startAsynchronous starts an asynchronous pair of PostgreSQL servers with holdsPermit.
 func startAsynchronous(t *testing.T, keeperBinary string) *pair {
-	bank := dev.BankConfig{Driver: v1alpha1.DriverPostgres, Pair: true, Asynchronous: true, KeeperBinary: keeperBinary}
-	suite.Need(t, bank.Validate())
-
-	p := &pair{estate: startEstate(t, "pair", &bank), driver: "pgx"}
-	p.store = p.site.Bank()[0]
-	p.succeeds("the primary takes writes", func() error { return p.exec("hz-a", patience, createNotes) })
-
-	return p
+	return startPair(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres, Asynchronous: true, KeeperBinary: keeperBinary})
 }
 
 // declareAnew replaces the Store by a new one, about which the log knows nothing.

@@ -29,14 +29,20 @@ type pair struct {
 
 const createNotes = "CREATE TABLE IF NOT EXISTS notes (id int PRIMARY KEY)"
 
+// start starts a synchronous pair.
 func start(t *testing.T, bank dev.BankConfig, options ...func(*dev.Config)) *pair {
+	p := startPair(t, bank, options...)
+	p.shows("writes stop when any one fails", "store", "show", "pair")
+	return p
+}
+
+func startPair(t *testing.T, bank dev.BankConfig, options ...func(*dev.Config)) *pair {
 	suite.Need(t, bank.Validate())
 	bank.Pair = true
 	p := &pair{estate: startEstate(t, "pair", &bank, options...)}
 	p.driver = map[string]string{v1alpha1.DriverPostgres: "pgx", v1alpha1.DriverMySQL: "mysql"}[bank.Driver]
 	p.store = p.site.Bank()[0]
 	p.succeeds("the first primary takes writes", func() error { return p.exec("hz-a", patience, createNotes) })
-	p.shows("writes stop when any one fails", "store", "show", "pair")
 	return p
 }
 

@@ -12,16 +12,55 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/dev"
 )
 
-func TestAPrimaryThatWasStartedByHandStopsADisaster(t *testing.T) {
-	p := startAsynchronous(t, "")
-	p.until("the permit is recorded", func() bool { return p.object().Status.Unproven == "" })
+// restartByHand replaces the keeper of a primary that is known to hold a permit by a server that takes writes without one.
+// The function stops that server.
+func (m machine) restartByHand() (stop func()) {
+	m.until("the permit is recorded", func() bool { return m.object().Status.Unproven == "" })
 
-	hz := p.machine("hz-a")
-	p.powerOff("hz-a")
-	p.must(os.RemoveAll(hz.dir + "/data/standby.signal"))
-	ended := p.startIn(hz.dir, hz.command...)
+	m.powerOff(m.center)
+	m.must(os.RemoveAll(m.dir + "/data/standby.signal"))
+	ended := m.startIn(m.dir, m.command...)
+	m.succeeds("the primary runs by hand", func() error { return m.exec(m.center, patience, "INSERT INTO notes VALUES (1)") })
+
+	return func() {
+		if m.postgres {
+			m.startIn(m.dir, filepath.Join(filepath.Dir(m.command[0]), "pg_ctl"), "stop", "-D", "data")
+		} else {
+			m.administer("SHUTDOWN")
+		}
+		m.until("the old primary has stopped", ended)
+	}
+}
+
+// The precheck needs some seconds to notice such a primary, and an operator may ignore it.
+func TestADisasterWaitsWhileTheOldPrimaryTakesWritesWithoutItsPermit(t *testing.T) {
+	for name, driver := range map[string]string{"PostgreSQL": v1alpha1.DriverPostgres, "MariaDB": v1alpha1.DriverMySQL} {
+		t.Run(name, func(t *testing.T) {
+			p := startPair(t, dev.BankConfig{Driver: driver, Asynchronous: true})
+			stop := p.machine("hz-a").restartByHand()
+
+			approval := p.plan(lossyDisaster)
+			p.shows(`: (Approved|Frozen|Fencing)\n`, append(approval, "--ignore-precheck")...)
+			p.shows(`hz-a\s+still\s+accepts\s+writes|, Done\n`, "switchover", "explain", approval[2])
+
+			p.write("hz-a", "2")
+			if p.exec("sh-a", patience, "INSERT INTO notes VALUES (3)") == nil {
+				t.Fatal("both databases take writes")
+			}
+
+			stop()
+			p.shows(`, Done\n`, "switchover", "explain", approval[2])
+			p.write("sh-a", "3")
+		})
+	}
+}
+
+func TestOnlyBreakGlassOpensAWriterBesideAPrimaryThatWasStartedByHand(t *testing.T) {
+	p := startAsynchronous(t, "")
+	stop := p.machine("hz-a").restartByHand()
 
 	if status := p.shows(`(?s).*as\s+seen\s+from.*`, "status"); strings.Contains(status, "--mode Disaster") {
 		t.Errorf("status must suggest no Disaster:\n%s", status)
@@ -32,15 +71,14 @@ func TestAPrimaryThatWasStartedByHandStopsADisaster(t *testing.T) {
 		t.Fatalf("the precheck must refuse the Disaster:\n%s", out)
 	}
 
-	p.shows(`: (Approved|Frozen|Fencing)\n`, append(approval, "--ignore-precheck")...)
-	p.shows("TWO WRITERS", "status")
+	p.shows(`: (Approved|Frozen|Fencing)\n`, append(p.plan(lossyDisaster+" --old-primary BreakGlass"), "--ignore-precheck")...)
+	p.shows(`(?s)DATA AT RISK.*TWO WRITERS`, "status")
 	p.shows("Red .*writers", "store", "show", "pair")
 	if out, err := p.run("doctor"); err == nil || !strings.Contains(out, "TWO WRITERS") {
 		t.Errorf("doctor must fail:\n%s", out)
 	}
 
-	p.startIn(hz.dir, filepath.Join(filepath.Dir(hz.command[0]), "pg_ctl"), "stop", "-D", "data")
-	p.until("the old primary has stopped", ended)
+	stop()
 }
 
 func TestAStoreIsDegradedWhileASettingUndoesItsOrder(t *testing.T) {

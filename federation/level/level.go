@@ -57,6 +57,7 @@
 //   - Application.status.clusters[].provisional, also in the record Assignment: agents delete data only for a good release.
 //   - The record StoreWebhookReport: who may call the webhook of a store.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
+//   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.
 //
 // All new features of a release have the same, next level.
 package level

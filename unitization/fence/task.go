@@ -31,6 +31,9 @@ type Task struct {
 	// Planned says that the order is known to come from a Planned switchover or a Drill. A step may then refuse what only a Disaster justifies.
 	// It is false in a Disaster, and also if a server or an agent of an earlier release passed the order on.
 	Planned bool `json:"planned,omitempty"`
+	// BreakGlass says that the operator of a Disaster accepts two writers. It is false if a server or an agent of an earlier release
+	// passed the order on.
+	BreakGlass bool `json:"breakGlass,omitempty"`
 	// Maintenance is the start of the member's maintenance, in whole seconds, or zero. The keeper then calls only the steps that keep the store
 	// safe, or that an administrator requests. Urgent says that a Disaster needs the order in spite of the maintenance. Drivers can ignore both.
 	Maintenance time.Time `json:"maintenance,omitzero"`

@@ -1,9 +1,22 @@
 package fence
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"time"
 )
+
+// WitnessPatience is how long a Witness waits for the next byte from a member. It exceeds the longest round trip between
+// regions, and a Disaster takes that much longer if the old primary's machine is silent.
+const WitnessPatience = 750 * time.Millisecond
+
+// Witness is a Database that can ask the databases of other members, even if they run without their keepers.
+type Witness interface {
+	// OpenAmong returns the names of the members whose databases accept writes now. It leaves out those that don't answer.
+	// An error is about the driver's own server.
+	OpenAmong(context.Context, []Member) ([]string, error)
+}
 
 // The names of checks that say what a member has seen at the databases of others, which may run without their keepers.
 const (

@@ -100,6 +100,18 @@ func (l *life) CatchUp(ctx context.Context, s fence.Step) error {
 	return l.call(ctx, fence.CatchUp, s, func() error { return nil })
 }
 
+func (l *life) OpenAmong(_ context.Context, members []fence.Member) (names []string, err error) {
+	err = l.act(func() error {
+		for _, m := range members {
+			if m.Name == l.rival {
+				names = append(names, m.Name)
+			}
+		}
+		return nil
+	})
+	return names, err
+}
+
 func (l *life) Promote(ctx context.Context, s fence.Step) error {
 	return l.call(ctx, fence.Promote, s, func() error {
 		l.source, l.entitled = "", l.entitled || s.Order.Action == fence.Promote

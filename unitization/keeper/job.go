@@ -20,6 +20,7 @@ const (
 	partLock   = "lock the token file"
 	partToken  = "store the token"
 	partPermit = "get the permit"
+	partRivals = "look for other writers"
 )
 
 // job is one piece of the worker's work, such as an attempt at a step. The member's lock guards it.

@@ -163,7 +163,7 @@ func (m *member) call(ctx context.Context, call fence.Action, step fence.Step) e
 		}
 		return m.db.Fence(ctx, step)
 	case fence.CatchUp:
-		return m.db.CatchUp(ctx, step)
+		return m.catchUp(ctx, step)
 	case fence.Promote:
 		return m.db.Promote(ctx, step)
 	case fence.Follow:

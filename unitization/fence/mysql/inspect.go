@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/fence/mysql/internal/family"
 )
@@ -68,7 +69,7 @@ type facts struct {
 
 // Inspect implements fence.Database.
 func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, inspectLimit)
 	defer cancel()
 	f, err := d.gather(ctx, task)
 	if err != nil || len(f.unread) > 0 { // a Fence beside this call may have ended its session
@@ -164,7 +165,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	}
 	if f.opens() {
 		d.noteReached(ctx, s)
-		f.others = d.askAll(ctx, task.Others(), successorLimit, func(peer) bool { return false })
+		f.others = d.askAll(ctx, task.Others(), fence.WitnessPatience, func(peer) bool { return false })
 		f.twins = twins(f.others)
 	}
 	var source *view
@@ -206,7 +207,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 
 // askPrimary also returns the primary's binlogs with their sizes, and its accounts, if it can read them.
 func (d *Driver) askPrimary(ctx context.Context, m fence.Member) (*peer, []row, family.Reading) {
-	ctx, cancel := context.WithTimeout(ctx, primaryLimit)
+	ctx, cancel := deadpeer.WithIdleTimeout(ctx, primaryLimit)
 	defer cancel()
 	p := &peer{Member: m}
 	s, err := d.remote(ctx, m)

@@ -261,7 +261,9 @@ type Task struct {
 	// maintenance_unix is the start of the member's maintenance in seconds, or 0. Level 5.
 	MaintenanceUnix int64 `protobuf:"varint,17,opt,name=maintenance_unix,json=maintenanceUnix,proto3" json:"maintenance_unix,omitempty"`
 	// urgent says that a Disaster needs the order although the member is in maintenance. Level 5.
-	Urgent        bool `protobuf:"varint,18,opt,name=urgent,proto3" json:"urgent,omitempty"`
+	Urgent bool `protobuf:"varint,18,opt,name=urgent,proto3" json:"urgent,omitempty"`
+	// break_glass says that the operator of a Disaster accepts two writers. Only the order CatchUp has it. Level 6.
+	BreakGlass    bool `protobuf:"varint,19,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +420,13 @@ func (x *Task) GetMaintenanceUnix() int64 {
 func (x *Task) GetUrgent() bool {
 	if x != nil {
 		return x.Urgent
+	}
+	return false
+}
+
+func (x *Task) GetBreakGlass() bool {
+	if x != nil {
+		return x.BreakGlass
 	}
 	return false
 }
@@ -951,7 +960,7 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"SignedTask\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\tsignature\x18\x02 \x01(\fR\tsignature\x12\x14\n" +
-	"\x05chain\x18\x03 \x03(\fR\x05chain\"\xb3\x04\n" +
+	"\x05chain\x18\x03 \x03(\fR\x05chain\"\xd4\x04\n" +
 	"\x04Task\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +
@@ -973,7 +982,9 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\fholds_permit\x18\x0f \x01(\bR\vholdsPermit\x12\x18\n" +
 	"\aplanned\x18\x10 \x01(\bR\aplanned\x12)\n" +
 	"\x10maintenance_unix\x18\x11 \x01(\x03R\x0fmaintenanceUnix\x12\x16\n" +
-	"\x06urgent\x18\x12 \x01(\bR\x06urgent\"6\n" +
+	"\x06urgent\x18\x12 \x01(\bR\x06urgent\x12\x1f\n" +
+	"\vbreak_glass\x18\x13 \x01(\bR\n" +
+	"breakGlass\"6\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"6\n" +

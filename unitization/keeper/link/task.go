@@ -19,10 +19,13 @@ import (
 const NonceSize = 32
 
 // Level is the highest level of a Task that this build can read. Keepers and agents of level 4 state no level.
-const Level = 5
+const Level = 6
 
 // ForLevel returns a Task without the fields that a keeper or an agent of that level would refuse.
 func ForLevel(t fence.Task, level uint32) fence.Task {
+	if level < 6 {
+		t.BreakGlass = false
+	}
 	if level < 5 {
 		t.Planned, t.Maintenance, t.Urgent = false, time.Time{}, false
 	}
@@ -106,6 +109,7 @@ func (c Content) encode() ([]byte, error) {
 		Nonce: c.Nonce, Revision: c.Revision, Store: o.Store, Self: t.Self, Action: o.Action.String(), Target: o.Member, Token: o.Token,
 		Switchover: o.Switchover, SwitchoverUid: o.UID, Step: uint32(o.Step), Position: encodePosition(o.Position),
 		Driver: t.Driver, Acknowledgements: uint32(t.Acknowledgements), HoldsPermit: t.HoldsPermit, Planned: t.Planned, Urgent: t.Urgent,
+		BreakGlass: t.BreakGlass,
 	}
 	if !t.Maintenance.IsZero() {
 		message.MaintenanceUnix = t.Maintenance.Unix()
@@ -137,7 +141,7 @@ func Read(signed *keeperpb.SignedTask) (Content, error) {
 			UID: m.GetSwitchoverUid(), Step: int(m.GetStep()), Position: decodePosition(m.GetPosition()),
 		},
 		Self: m.GetSelf(), Driver: m.GetDriver(), Acknowledgements: int(m.GetAcknowledgements()), HoldsPermit: m.GetHoldsPermit(),
-		Planned: m.GetPlanned(), Urgent: m.GetUrgent(),
+		Planned: m.GetPlanned(), Urgent: m.GetUrgent(), BreakGlass: m.GetBreakGlass(),
 	}}
 	if since := m.GetMaintenanceUnix(); since != 0 {
 		c.Task.Maintenance = time.Unix(since, 0).UTC()

@@ -85,8 +85,9 @@ func FuzzRead(f *testing.F) {
 func TestATaskHasOnlyTheFieldsOfItsLevel(t *testing.T) {
 	whole := sampleContent()
 	whole.Task.Planned, whole.Task.Maintenance, whole.Task.Urgent = true, time.Unix(1800000000, 0).UTC(), true
+	whole.Task.BreakGlass = true
 	fields := new(keeperpb.Task).ProtoReflect().Descriptor().Fields().Len()
-	for level, want := range map[uint32]int{0: 15, 4: 15, Level: fields, Level + 1: fields} {
+	for level, want := range map[uint32]int{0: 15, 4: 15, 5: 18, Level: fields, Level + 1: fields} {
 		c := whole
 		c.Task = ForLevel(c.Task, level)
 		data, err := c.encode()

@@ -135,6 +135,7 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 	task := taskOf(declared, owned, member)
 	if by := view.Ownership().Switchovers[task.Order.Switchover]; by != nil && by.UID == task.Order.UID {
 		task.Planned = by.Mode == switchover.Planned
+		task.BreakGlass = task.Action() == fence.CatchUp && by.Facts[store] == switchover.BreakGlass
 	}
 	if m := declared.Spec.MaintenanceOf(member); m != nil {
 		task.Maintenance, task.Urgent = m.Since.Time, view.Ownership().Urgent(store)
