@@ -58,6 +58,7 @@
 //   - The record StoreWebhookReport: who may call the webhook of a store.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
 //   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.
+//   - Load reports: a relay's problems say in fields whether routes leave out a LoadTest or a TrafficShift.
 //
 // All new features of a release have the same, next level.
 package level
