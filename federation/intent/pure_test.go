@@ -17,6 +17,7 @@ func TestNoClockNoRandomNoFiles(t *testing.T) {
 	for _, pattern := range []string{
 		"*.go", "../../crds/v1alpha1/*.go", "../internal/adoption/*.go", "../internal/controllers/*/rules*.go",
 		"../../internal/control/changecontrol/*.go", "../../internal/foundation/audit/*.go",
+		"../internal/checks/records.go", "../../internal/foundation/elide/*.go", "../../internal/foundation/reason/*.go",
 	} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
