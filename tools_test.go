@@ -74,6 +74,23 @@ func TestChangesSelectSuites(t *testing.T) {
 	}
 }
 
+func TestAChangeSelectsTheSuiteThatTestsIt(t *testing.T) {
+	dir := repository(t, "")
+
+	for file, want := range map[string]string{
+		"internal/foundation/reason/released.go":  "upgrades",
+		"internal/foundation/audit/record.go":     "upgrades",
+		"internal/control/changecontrol/kinds.go": "upgrades",
+		"internal/foundation/deadpeer/dial.go":    "stores",
+		"ops/charts/pentad-member/values.yaml":    "race-agents", // make test compares only some of its values with the manifest
+	} {
+		script := "file=" + file + `; mkdir -p "${file%/*}"; touch "$file"; tools/suites.sh changed; rm "$file"`
+		if got := strings.Fields(shell(t, dir, script)); !slices.Contains(got, want) {
+			t.Errorf("%s: got %q, want %s among them", file, got, want)
+		}
+	}
+}
+
 func TestAMissingBaseCommitIsExplained(t *testing.T) {
 	dir := repository(t, "")
 	for script, want := range map[string]string{
