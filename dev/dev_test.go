@@ -14,6 +14,7 @@ import (
 
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // output collects the text that an estate prints.
@@ -36,12 +37,9 @@ func (o *output) String() string {
 
 func (o *output) waitFor(t *testing.T, text string) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !strings.Contains(o.String(), text) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%q was not printed:\n%s", text, o)
-		}
-		time.Sleep(10 * time.Millisecond)
+	poll := await.Poll{Within: patience, Every: 10 * time.Millisecond}
+	if !poll.True(func() bool { return strings.Contains(o.String(), text) }) {
+		t.Fatalf("%q was not printed:\n%s", text, o)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/federation/feed/feedpb"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process/loopback"
 )
 
@@ -35,16 +36,15 @@ func (r *reader) take(b feed.Batch) {
 
 func (r *reader) until(t *testing.T, want ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Millisecond) {
+	got := func() []string {
 		r.mu.Lock()
-		got := slices.Clone(r.keys)
-		r.mu.Unlock()
-		if slices.Sort(got); slices.Equal(got, want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got %q, want %q", got, want)
-		}
+		defer r.mu.Unlock()
+		return slices.Sorted(slices.Values(r.keys))
+	}
+
+	poll := await.Poll{Within: 2 * time.Minute, Every: time.Millisecond}
+	if !poll.True(func() bool { return slices.Equal(got(), want) }) {
+		t.Fatalf("got %q, want %q", got(), want)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // lines is the output of a log, which a test can read.
@@ -33,9 +35,8 @@ func (l *lines) text() string {
 // await waits until the log contains a text.
 func (l *lines) await(t testing.TB, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(soon); !strings.Contains(l.text(), text); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the log has no %q:\n%s", text, l.text())
-		}
+	poll := await.Poll{Within: soon, Every: time.Millisecond}
+	if !poll.True(func() bool { return strings.Contains(l.text(), text) }) {
+		t.Fatalf("the log has no %q:\n%s", text, l.text())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // TestInformerListsAgainAfterARestore replaces the state with a snapshot, which drops the history. An informer must not
@@ -61,11 +62,8 @@ func TestInformerListsAgainAfterARestore(t *testing.T) {
 
 func wait(t *testing.T, store cache.Store, name string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		if _, found, _ := store.GetByKey(name); found {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	t.Fatalf("the informer never had %s", name)
+	await.Poll{Within: time.Minute, Every: 50 * time.Millisecond}.Must(t, "the informer has "+name, func() bool {
+		_, found, _ := store.GetByKey(name)
+		return found
+	})
 }

@@ -23,6 +23,7 @@ import (
 	"pentad.dev/pentad/client"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/foundation/await"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/loopback"
 	xdsrelay "pentad.dev/pentad/xds-relay"
@@ -268,10 +269,9 @@ func (p *shopSite) since(n int) ([]string, int) {
 // waitFor waits until the data plane has got these endpoints.
 func (p *shopSite) waitFor(want string, within time.Duration) {
 	p.t.Helper()
-	for deadline := time.Now().Add(within); p.shows() != want; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			p.t.Fatalf("the data plane of %s is shown %q after %s, want %q", p.center, p.shows(), within, want)
-		}
+	poll := await.Poll{Within: within, Every: 10 * time.Millisecond}
+	if !poll.True(func() bool { return p.shows() == want }) {
+		p.t.Fatalf("the data plane of %s is shown %q after %s, want %q", p.center, p.shows(), within, want)
 	}
 }
 

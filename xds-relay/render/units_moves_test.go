@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
+
+	"pentad.dev/pentad/internal/foundation/await"
 )
 
 // traffic makes calls until it is stopped, and counts their results.
@@ -60,10 +62,10 @@ func (tr *traffic) until(t *testing.T, answer string) {
 	}
 	const some = 20
 	had := count()
-	for deadline := time.Now().Add(patience); count() < had+some; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %d more answers of %d that are %s", tr.path, count()-had, some, answer)
-		}
+
+	poll := await.Poll{Within: patience, Every: time.Millisecond}
+	if !poll.True(func() bool { return count() >= had+some }) {
+		t.Fatalf("%s: %d more answers of %d that are %s", tr.path, count()-had, some, answer)
 	}
 }
 
