@@ -3,6 +3,7 @@ package recovery
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -10,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/clitest"
@@ -78,5 +82,31 @@ func TestStartFindsItsRunIfTheServerDiesBeforeItAnswers(t *testing.T) {
 	r, created, err := findOrCreateRecovery(t.Context(), c, v1alpha1.RecoverySpec{Plan: "out", Mode: v1alpha1.SwitchoverPlanned})
 	if err != nil || !created || r.Name != "out-1" {
 		t.Errorf("got %+v, created %t, error %v; want to have created out-1", r, created, err)
+	}
+}
+
+func TestAnApprovalOfAnOutdatedPlanIsKnownToBeRefused(t *testing.T) {
+	conflict := apierrors.NewConflict(schema.GroupResource{Resource: "recoveries"}, "out-1", errors.New("the plan has changed")).Status()
+	conflict.APIVersion, conflict.Kind = "v1", "Status"
+	conflict.Details.Causes = []metav1.StatusCause{{Field: "planHash"}}
+
+	c, err := cli.Kubeconfig{File: clitest.ServeAPI(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusConflict)
+		_ = json.NewEncoder(w).Encode(conflict)
+	})}.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	cmd.SetOut(io.Discard)
+
+	r := &v1alpha1.Recovery{ObjectMeta: metav1.ObjectMeta{Name: "out-1"}}
+	_, err = approveRecovery(cmd, c, r, v1alpha1.RecoveryDecision{PlanHash: "old"}, true)
+	if got := exit.Status(err); got != exit.Usage {
+		t.Errorf("got %v with status %d, want status %d", err, got, exit.Usage)
 	}
 }

@@ -202,7 +202,7 @@ func approveRecovery(cmd *cobra.Command, c *client.Client, r *v1alpha1.Recovery,
 		return approved, nil
 	case apierrors.IsNotFound(err):
 		return nil, fmt.Errorf("%s was deleted before your approval: run `pentad recovery start` again", r.Name)
-	case apierrors.IsInvalid(err) || apierrors.IsForbidden(err):
+	case apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || refusesPlanHash(err):
 		// Somebody else may have approved the run during the question, and it may have ended already.
 		now, readErr := c.Recoveries().Get(cmd.Context(), r.Name, metav1.GetOptions{})
 		if readErr == nil && now.Status.Phase.Ended() && now.Status.Approval.Covers(d.PlanHash) {
