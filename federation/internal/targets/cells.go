@@ -29,6 +29,8 @@ type Cells struct {
 	cells    map[Target]cell
 	// failures has, by unit, the stores that fail now, or have failed within RecoveryTime.
 	failures map[string]storeFailure
+	// primaries has, by store, the center in which it was last seen open.
+	primaries map[string]string
 	// workloads is set by With.
 	workloads Workloads
 }

@@ -12,10 +12,12 @@ import (
 // Kubernetes' default period of 10 s.
 const RecoveryTime = 20 * time.Second
 
-// storeFailure is the last time at which the store of a unit was closed, dead or unknown.
+// storeFailure is the last time at which the store of a unit was closed, dead or unknown, or opened at another primary.
 type storeFailure struct {
 	store string
 	at    time.Time
+	// moved says that the store was first seen open at another primary then.
+	moved bool
 }
 
 // blame records whether a cell's failing health checks say anything about its instances. Many health checks query the database, and
@@ -23,13 +25,14 @@ type storeFailure struct {
 type blame struct {
 	// unexplained is since when the checks have failed although the store works, or zero.
 	unexplained time.Time
-	// onInstances is set once that has lasted for RecoveryTime. A later failure of the store doesn't clear it.
+	// onInstances is set once that has lasted for RecoveryTime. A later failure of the store doesn't clear it, but a new primary does.
 	onInstances bool
 }
 
-// noteStores fills c.failures. failing names the stores that have an outage.
+// noteStores fills c.failures and c.primaries. failing names the stores that have an outage.
 func (c *Cells) noteStores(before Cells, declared v1alpha1.Lookup, failing []string) {
 	c.failures = map[string]storeFailure{}
+	c.primaries = map[string]string{}
 
 	for u := range declared.Unitizations() {
 		for _, unit := range u.Spec.Units {
@@ -38,8 +41,16 @@ func (c *Cells) noteStores(before Cells, declared v1alpha1.Lookup, failing []str
 				continue
 			}
 
-			if store.Status.State != v1alpha1.StoreOpen || slices.Contains(failing, store.Name) {
-				c.failures[unit.Name] = storeFailure{store: store.Name, at: c.at}
+			open := store.Status.State == v1alpha1.StoreOpen
+			was := before.primaries[store.Name]
+			c.primaries[store.Name] = was
+			if open {
+				c.primaries[store.Name] = store.Status.Primary
+			}
+
+			moved := was != "" && was != c.primaries[store.Name]
+			if !open || moved || slices.Contains(failing, store.Name) {
+				c.failures[unit.Name] = storeFailure{store: store.Name, at: c.at, moved: moved}
 			} else if last := before.failures[unit.Name]; c.at.Sub(last.at) < RecoveryTime {
 				c.failures[unit.Name] = last
 			}
@@ -60,10 +71,13 @@ func (c *Cells) assignBlame(s *catalog.Service) {
 	for _, of := range s.Units.Cells {
 		target := Target{of.Name, s.Name}
 		state := c.cells[target]
-		storeFails := c.failures[of.Unit].at.Equal(c.at)
+		failure := c.failures[of.Unit]
+		storeFails := failure.at.Equal(c.at)
 
 		switch {
 		case !state.unhealthy():
+			state.blame = blame{}
+		case storeFails && failure.moved: // the cell may only have been cut off from the old primary
 			state.blame = blame{}
 		case storeFails && !passing[of.Unit]:
 			state.blame.unexplained = time.Time{}
@@ -81,7 +95,7 @@ func (c *Cells) assignBlame(s *catalog.Service) {
 func (n instances) unhealthy() bool { return n.ready == 0 && n.listed > n.silent }
 
 // AwaitedStore returns the store whose failure may be the only reason why a target has no ready instance. It returns an empty string if
-// the target is ready, or if its instances are missing, silent, or have failed while the store worked.
+// the target is ready, or if its instances are missing, silent, or have failed while the present primary worked.
 func (c Cells) AwaitedStore(t Target) string {
 	state := c.cells[t]
 	if !state.unhealthy() || state.blame.onInstances {
@@ -94,7 +108,7 @@ func (c Cells) AwaitedStore(t Target) string {
 // storeRemedy is the Remedy of a target that awaits its store.
 func (c Cells) storeRemedy(t Target) string {
 	failure := c.failures[c.cells[t].of.Unit]
-	if failure.at.Equal(c.at) {
+	if failure.at.Equal(c.at) && !failure.moved {
 		return "the health checks may only fail because store " + failure.store +
 			" is closed or down: see `pentad store show " + failure.store + "`"
 	}

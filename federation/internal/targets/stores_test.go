@@ -15,7 +15,8 @@ import (
 // unitWithStore declares the unit u with the store db.
 type unitWithStore struct {
 	v1alpha1.Lookup
-	state v1alpha1.StoreState
+	state   v1alpha1.StoreState
+	primary string
 }
 
 func (unitWithStore) Unitizations() iter.Seq[*v1alpha1.Unitization] {
@@ -24,7 +25,7 @@ func (unitWithStore) Unitizations() iter.Seq[*v1alpha1.Unitization] {
 }
 
 func (u unitWithStore) Store(name string) (*v1alpha1.Store, bool) {
-	store := &v1alpha1.Store{Status: v1alpha1.StoreStatus{State: u.state}}
+	store := &v1alpha1.Store{Status: v1alpha1.StoreStatus{State: u.state, Primary: u.primary}}
 	store.Name = name
 	return store, true
 }
@@ -47,14 +48,32 @@ func TestInstancesAreJudgedOnlyWhileTheirStoreWorks(t *testing.T) {
 		"broken before":     {[]seen{{1, "open", "r", "u"}, {30, "open", "r", "u"}, {40, "dead", "u", "u"}}, answers.Red, "service show orders"},
 		"others pass":       {[]seen{{1, "dead", "r", "u"}, {30, "dead", "r", "u"}}, answers.Red, "service show orders"},
 		"no instances":      {[]seen{{1, "dead", "u", ""}}, answers.Red, "no registry lists one"},
+		"cut off from the old primary": {
+			[]seen{{1, "open", "r", "u"}, {30, "open", "r", "u"}, {40, "closed", "u", "u"}, {45, "moved", "u", "u"}},
+			answers.Yellow, "just opened",
+		},
+		"moved between two looks": {
+			[]seen{{1, "open", "r", "u"}, {30, "open", "r", "u"}, {31, "moved", "r", "u"}, {50, "moved", "r", "u"}},
+			answers.Yellow, "just opened",
+		},
+		"broken with both primaries": {
+			[]seen{{1, "open", "r", "u"}, {30, "open", "r", "u"}, {31, "moved", "u", "u"}, {51, "moved", "u", "u"}},
+			answers.Red, "service show orders",
+		},
+		"reopened at the same primary": {
+			[]seen{{1, "open", "r", "u"}, {30, "open", "r", "u"}, {40, "closed", "u", "u"}, {45, "open", "r", "u"}},
+			answers.Red, "service show orders",
+		},
 	} {
 		var cells Cells
 		for _, s := range c.history {
-			declared := unitWithStore{state: v1alpha1.StoreOpen}
+			declared := unitWithStore{state: v1alpha1.StoreOpen, primary: "a"}
 			var failing []string
 			switch s.store {
 			case "closed":
 				declared.state = v1alpha1.StoreClosed
+			case "moved":
+				declared.primary = "b"
 			case "dead":
 				failing = []string{"db"}
 			}
