@@ -1,6 +1,9 @@
 package switchover
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // adopting declares a store at level 6. Nothing is observed yet.
 func adopting(t *testing.T, keepers bool, edit func(*DeclareStore)) *lonely {
@@ -124,4 +127,38 @@ func TestAPrimaryThatStopsWaitingAfterASwitchoverDegradesTheStore(t *testing.T) 
 	l.report("b")
 	l.apply(alone)
 	l.mustHave("after the proof and a late observation", false, false)
+}
+
+func TestADisasterThatKeepsAnObservedPrimaryNeedsNoAcceptedLoss(t *testing.T) {
+	const field, says = "spec.acceptDataLoss", "acknowledges what only its primary has"
+
+	// The unit runs in b, and its asynchronous store has its primary in a.
+	l := newLonely(t, "a")
+	l.apply(RetireStore{"s"}, maintained())
+	l.w.Unitizations = map[string]Unitization{"users": {Shards: 1, Units: []Unit{
+		{Name: "u", Owns: true, Store: "s", Cells: []Cell{{Center: "b"}, {Center: "a", Standby: true}}},
+	}}}
+	l.apply(DeclareMap{Unitization: "users", Shards: 1, Permit: 5 * time.Second, Baseline: []Range{{Unit: "u", Cells: []string{"u.b"}}}})
+	leave := Request{Mode: Disaster, EvacuateRegion: "b"}
+
+	// Below level 6, the released build must decide alike.
+	l.mustRefuse(leave, field, says)
+
+	// The writes may be at another member than the declared one.
+	l.apply(AdoptStore{Store: "s", Keepers: true})
+	l.mustRefuse(leave, field, says)
+
+	l.apply(holding("a"))
+	l.mustRefuse(Request{Mode: Disaster, Stores: []StoreRequest{{"s", "c"}}}, field, says)
+
+	// Only the primary's own report ends the fence, even when its permit has ended.
+	l.freeze(leave)
+	l.apply(WaitedOut{"x", "x", l.Switchovers["x"].Freeze})
+	l.report("b")
+	l.report("c")
+	mustBe(t, l.State, "x", PhaseFencing)
+
+	l.report("a")
+	l.finish("a")
+	mustBe(t, l.State, "x", PhaseDone)
 }

@@ -93,11 +93,17 @@ func (p *planner) close(name string, store *Store) {
 			return unit.Store == name
 		})
 	}
-	if p.r.Mode == Disaster && !store.Synchronous && !p.r.AcceptDataLoss {
+	if p.r.Mode == Disaster && !store.Synchronous && !p.r.AcceptDataLoss && !store.keepsPrimary(move) {
 		p.refuse("spec.acceptDataLoss", false, "store %s acknowledges what only its primary has: a Disaster may "+
 			"lose the last "+
 			"writes, and must say that this is accepted", name)
 	}
+}
+
+// keepsPrimary reports whether a move only closes and reopens a primary that was seen open. That loses no write, because the fence needs
+// this member's own report. It is false below level 6, which has no Adoption: older servers refuse such a plan.
+func (s *Store) keepsPrimary(move StoreMove) bool {
+	return move.Target == s.Primary && s.Accepting && s.Adoption != nil && s.Adoption.PrimarySeen
 }
 
 // NothingToMove is the Detail of the Problem of an empty plan.

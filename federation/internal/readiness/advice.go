@@ -22,7 +22,7 @@ func disaster(lookup v1alpha1.Lookup, plan *v1alpha1.RecoveryPlan) v1alpha1.Reco
 }
 
 // planDisaster returns the spec of disaster, and its run. A Disaster also closes and reopens a store whose primary survives if its unit
-// moves. The planner then asks for acceptDataLoss too.
+// moves. Below level 6, or if that primary was never seen open, the planner then asks for acceptDataLoss too.
 func planDisaster(e recovery.Estate, plan *v1alpha1.RecoveryPlan) (v1alpha1.RecoverySpec, v1alpha1.RecoveryStatus) {
 	spec := disaster(e.Lookup, plan)
 	run := recovery.Plan(e, &plan.Spec, &spec)
