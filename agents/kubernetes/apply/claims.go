@@ -21,6 +21,7 @@ func scalingDeletesClaims(workload *unstructured.Unstructured) bool {
 
 // guardClaims keeps the agent's changes from deleting claims. Each change of a workload is applied with Retain.
 // The declared Delete returns once the workload is at rest, and then affects only the claims of existing pods.
+// A Delete that only the cluster has, as after an adoption, doesn't return.
 func (p *pass) guardClaims(o *object) {
 	declared, inForce := scalingDeletesClaims(o.wanted), scalingDeletesClaims(o.live)
 	if o.role != roleRun || o.paths.Replicas == "" || !declared && !inForce {
@@ -28,7 +29,7 @@ func (p *pass) guardClaims(o *object) {
 	}
 
 	o.retain = o.action != none || p.steersAutoscaler(o) || !inForce && !p.hasOnlyWantedPods(o)
-	if o.action == none && declared && o.retain == inForce && !handsOff(o.live) {
+	if o.action == none && o.retain == inForce && !handsOff(o.live) {
 		o.action = guard
 	}
 }
@@ -68,7 +69,7 @@ func (p *pass) hasOnlyWantedPods(o *object) bool {
 // retainClaims puts the decision of guardClaims into the body of an apply.
 func (p *pass) retainClaims(o *object, body *unstructured.Unstructured) {
 	mayChange := o.action != adopt || p.order.Adopt == v1alpha1.AdoptAlways
-	if o.retain && mayChange && scalingDeletesClaims(body) {
+	if o.retain && mayChange && (scalingDeletesClaims(body) || scalingDeletesClaims(o.live)) {
 		set(body, "Retain", "spec", claimPolicy, "whenScaled")
 	}
 }

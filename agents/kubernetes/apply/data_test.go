@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 )
 
 func (r *rig) wantClaim(ordinal int) {
@@ -74,6 +75,19 @@ func otherOrdinalsKeepClaims(r *rig) {
 	r.assign(r.numbered(1, claimingSet))
 	r.awaitField(`{apiVersion: v1, kind: Pod, metadata: {name: web-1}}`, nil, "kind")
 	r.awaitPolicy("Delete")
+	r.wantClaim(1)
+}
+
+func anUndeclaredPolicyDeletesNoClaim(r *rig) {
+	r.orders[r.name] = application.Order{Adopt: v1alpha1.AdoptIfSame}
+	existing := with(claimingSet, "replicas: 1", "replicas: 2")
+	declared := with(existing, claimPolicy+": {whenScaled: Delete, whenDeleted: Delete},", "")
+	r.create("helm", existing)
+	r.assign(r.numbered(1, declared), `"Ready"`)
+	r.awaitPolicy("Delete")
+
+	r.assign(r.numbered(2, with(declared, "replicas: 2", "replicas: 1")), `"Ready"`)
+	r.awaitField(claimingSet, 1, "status", "replicas")
 	r.wantClaim(1)
 }
 

@@ -58,6 +58,7 @@ func TestApplicationsInAClusterKeepTheirData(t *testing.T) {
 		"hpa-divided":   func(r *rig) { aLoweredAutoscalerKeepsClaims(r, true) },
 		"terminating":   deleteReturnsAfterTheLastPodHasGone,
 		"ordinals":      otherOrdinalsKeepClaims,
+		"undeclared":    anUndeclaredPolicyDeletesNoClaim,
 		"created":       rollbackKeepsANewDatabase,
 		"provisional":   onlyAGoodReleaseDeletesData,
 		"orphan":        anOrphanIsNamedAndKeepsWhatItNeeds,
