@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"pentad.dev/pentad/federation/application/manifest"
 )
 
 // unreadyPhase matches the values by which operators commonly say that a resource doesn't work, or not yet.
@@ -14,7 +16,7 @@ var unreadyPhase = regexp.MustCompile(`(?i)^(.*failed|failure|error|errored|inva
 // reportedTrouble returns an error if a custom resource says that it isn't ready in a way that kstatus ignores.
 // The status may describe an earlier generation, so it fails a release only at the deadline.
 func reportedTrouble(live *unstructured.Unstructured) error {
-	if !isCustom(live.GroupVersionKind().Group) {
+	if !manifest.IsCustom(live.GroupVersionKind().Group) {
 		return nil
 	}
 

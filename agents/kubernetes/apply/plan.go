@@ -170,7 +170,7 @@ func (p *pass) decide(o *object) error {
 	name, holds := owner(o.live)
 	if holds && name != p.app.name {
 		return refused("metadata.name: the object belongs to the Application %s; remove it from one of the two. "+
-			"To move it, first release it there with the annotation %s: \"true\", or it is deleted", name, keepAnnotation)
+			"To move it, first release it there with the annotation %s: \"true\", or it is deleted", name, manifest.Keep)
 	}
 	adopting := o.live != nil && name != p.app.name && o.live.GetUID() != o.history.uid
 	if adopting && o.role == roleCanary && annotation(o.declared, manifest.CanaryOf) != "" {

@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
 )
 
 // errLeft is the result of discarding an object that stays although nobody has asked for that.
@@ -158,7 +159,7 @@ func (p *pass) discard(o *object) error {
 	case handsOff(o.live):
 		return waiting("has the annotation %s; remove that, or delete the object", application.HandsOff)
 	case o.is(kindCRD, "PersistentVolumeClaim", "PersistentVolume"), p.order.Remove && p.order.Deletion == v1alpha1.DeletionOrphan && o.role == roleRun,
-		annotation(o.live, keepAnnotation) == "true" && o.role == roleRun, p.spares(o):
+		annotation(o.live, manifest.Keep) == "true" && o.role == roleRun, p.spares(o):
 		return p.orphan(o)
 	case o.live.GetDeletionTimestamp() == nil:
 		if err := p.checkDue(o); err != nil {

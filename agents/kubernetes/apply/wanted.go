@@ -18,8 +18,6 @@ const (
 	stampAnnotation, orphaned = "pentad.dev/applied", "orphaned"
 	// adoptedAnnotation has the additions that a workload had when it was adopted.
 	adoptedAnnotation = "pentad.dev/adopted"
-	// keepAnnotation is "true" on an object that is orphaned instead of deleted, and "false" on one without data.
-	keepAnnotation = "pentad.dev/keep"
 	// drainSeconds is how long a pod keeps serving after its deletion, so that callers in other regions learn of it.
 	drainSeconds = 5
 )

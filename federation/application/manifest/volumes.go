@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -50,9 +49,7 @@ func isPinned(object *unstructured.Unstructured, patched []v1alpha1.ResourceSele
 		return value != "true"
 	}
 
-	group := object.GroupVersionKind().Group
-	custom := strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")
-	if !custom && len(PodSpecs(object)) == 0 {
+	if !IsCustom(object.GroupVersionKind().Group) && len(PodSpecs(object)) == 0 {
 		return false
 	}
 

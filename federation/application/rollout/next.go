@@ -135,7 +135,7 @@ func (r *run) leave() (waits string) {
 		r.stalled = "Unconfirmed"
 		left := list(s.Unconfirmed)
 		if slices.Sort(volumes); len(volumes) > 0 {
-			left += ", and with that the volumes of " + list(slices.Compact(volumes))
+			left += ", and with that the data of " + list(slices.Compact(volumes))
 		}
 		return fmt.Sprintf("the application would leave %s: correct spec.placement or spec.resources, or run %s",
 			left, command(r.app, v1alpha1.ApplicationConfirm))
@@ -145,12 +145,14 @@ func (r *run) leave() (waits string) {
 	return ""
 }
 
-// volumesOf returns the objects that keep their data in a cluster. It may name one twice.
+// volumesOf returns the objects that keep their data in a cluster. It may name one more than once.
 func (r *run) volumesOf(m *member) []string {
 	if m.has.Run == nil {
 		return nil
 	}
-	running := placement.Staying(r.Releases.Outline(*m.has.Run).Pinned, *m.has.Run)
+
+	outline := r.Releases.Outline(*m.has.Run)
+	running := placement.Staying(slices.Concat(outline.Pinned, outline.DataHolders), *m.has.Run)
 	return append(running, placement.VolumesIn(r.status, m.has.Cluster)...)
 }
 

@@ -79,6 +79,8 @@ type Outline struct {
 	Canary bool
 	// Pinned has the objects that keep data in their cluster.
 	Pinned []string
+	// DataHolders has the objects whose deletion may destroy data, also if they declare no volumes.
+	DataHolders []string
 }
 
 // Watch is what one leader has seen of one Application. A new leader starts with the zero Watch, so it repeats soaks and drains.

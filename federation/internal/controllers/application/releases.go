@@ -149,6 +149,7 @@ func (r *releases) Outline(v v1alpha1.Variant) rollout.Outline {
 		if objects, err := content.Render(v1alpha1.Variant{Overrides: v.Overrides}); err == nil {
 			found = rollout.Outline{Sizes: content.Scales(objects), Images: manifest.Images(objects), Canary: len(manifest.Canary(objects, objects)) > 0}
 			found.Pinned = content.Pinned()
+			found.DataHolders = manifest.DataHolders(objects)
 		}
 		r.outlines[key] = found
 	}

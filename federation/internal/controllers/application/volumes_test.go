@@ -119,3 +119,34 @@ func TestARollbackReturnsADroppedWorkloadToItsVolumes(t *testing.T) {
 		}
 	})
 }
+
+func TestACustomResourceThatMayHoldDataLeavesOnlyAfterAConfirmation(t *testing.T) {
+	for name, c := range map[string]struct {
+		apiVersion, annotations string
+		asks                    bool
+	}{
+		"an unknown kind":  {apiVersion: "example.org/v1", asks: true},
+		"a known kind":     {apiVersion: "networking.istio.io/v1"},
+		"one without data": {apiVersion: "example.org/v1", annotations: `"pentad.dev/keep":"false"`},
+		"a movable one":    {apiVersion: "example.org/v1", annotations: `"pentad.dev/movable":"true"`},
+	} {
+		withLeader(t, func(l *leader) {
+			// Its operator would give it volumes by default.
+			raw := `{"apiVersion":"` + c.apiVersion + `","kind":"Broker",` +
+				`"metadata":{"name":"mq","namespace":"shop","annotations":{` + c.annotations + `}},"spec":{"size":3}}`
+			l.edit(func(spec *v1alpha1.ApplicationSpec) {
+				spec.Resources = append(spec.Resources, runtime.RawExtension{Raw: []byte(raw)})
+			})
+			l.run()
+
+			l.edit(func(spec *v1alpha1.ApplicationSpec) { spec.Placement.Names = members[1:] })
+			l.run()
+
+			status := l.app().Status
+			stays := slices.ContainsFunc(status.Clusters, func(a v1alpha1.Assignment) bool { return a.Cluster == members[0] && !a.Remove })
+			if stays != c.asks || strings.Contains(status.Message, "/shop/mq") != c.asks {
+				l.Errorf("%s: stays: %t, with the message %q; want a question: %t", name, stays, status.Message, c.asks)
+			}
+		})
+	}
+}
