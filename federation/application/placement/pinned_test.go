@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,6 +57,20 @@ func TestNoEventMovesAPinnedWorkload(t *testing.T) {
 			if got := m.divide(); got != want {
 				t.Fatalf("seed %d: got %q, want %q", seed, got, want)
 			}
+		}
+	}
+}
+
+func TestADrainLeavesTheOnlyPinnedReplicaAtItsVolume(t *testing.T) {
+	m := newWorld(t, "abc").runPinned(1, v1alpha1.Division{})
+	m.round()
+	want := m.divide()
+
+	m.drain(m.names[slices.Index(strings.Fields(want), "1")], true)
+	for range 3 {
+		m.round()
+		if got := m.divide(); got != want {
+			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
 }
