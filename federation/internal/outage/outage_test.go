@@ -105,6 +105,22 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 	}
 }
 
+func TestAnUnfinishedAdoptionIsNamedAndGetsNoAdviceToMove(t *testing.T) {
+	e := newEstate()
+	e.db.Status.Unproven = v1alpha1.UnprovenPrimary
+	e.facts.Drivers["db"] = "refused"
+
+	found := new(Watcher).Look(e.facts).List
+	if len(found) != 2 {
+		t.Fatalf("got %+v, want the outages of the store and its unit", found)
+	}
+	for _, o := range found {
+		if !strings.Contains(o.Message, "the adoption is unfinished") || strings.Contains(o.Remedy, "Disaster") {
+			t.Errorf("got %+v, want the unfinished adoption, and no Disaster", o)
+		}
+	}
+}
+
 func TestAServerThatHasJustBegunToListenSaysUnknown(t *testing.T) {
 	e := newEstate()
 	e.facts.Up = time.Second
