@@ -38,6 +38,7 @@ processes() { step "real processes in network namespaces, the short form" make e
 distance() {
 	need_program ip iproute2
 	step "an estate over links with delay, loss and a rate" make e2e-distance
+	step "the drill, with distant regions" make demo DRILLFLAGS='--untimed --distance china'
 }
 
 upgrades() {

@@ -57,6 +57,7 @@
 //   - Application.status.clusters[].provisional, also in the record Assignment: agents delete data only for a good release.
 //   - The record StoreWebhookReport: who may call the webhook of a store.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
+//   - A Disaster needs no acceptDataLoss for an asynchronous store that keeps its primary.
 //   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.
 //   - Load reports: a relay's problems say in fields whether routes leave out a LoadTest or a TrafficShift.
 //
