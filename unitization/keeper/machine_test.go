@@ -36,9 +36,9 @@ type machine struct {
 	// maintained and urgent go into the Tasks.
 	maintained, urgent bool
 	// rival names another member whose database accepts writes.
-	rival string
-	broken             breakage
-	resolved           string
+	rival    string
+	broken   breakage
+	resolved string
 	// before is called at the start of each call of the driver. Its error fails the call.
 	before func(context.Context, fence.Action, fence.Step) error
 	// wrap returns a driver that extends the model's. It may be nil.
