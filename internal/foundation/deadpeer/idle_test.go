@@ -1,3 +1,7 @@
+//go:build !e2e
+
+// With the tag e2e, this package's tests run in a network namespace whose loopback interface is down.
+
 package deadpeer
 
 import (
