@@ -107,6 +107,8 @@ func (e *estate) rangeState(r v1alpha1.OwnedRange, outages []answers.Outage, los
 		return unknown, msg("Unknown")
 	case !lost && (r.State != v1alpha1.RangeOpen || at >= 0 && outages[at].Reason == answers.OutageMoving):
 		return warn, msg("Frozen")
+	case at >= 0 && outages[at].Reason == answers.OutageTwoWriters:
+		return bad, msg("Data at risk")
 	case r.State != v1alpha1.RangeOpen, at >= 0 && !outages[at].Unknown:
 		return bad, msg("No writes")
 	case at >= 0 || lost:

@@ -50,6 +50,8 @@ func showStore(v *view) (templ.Component, error) {
 // storeWrites says whether a store takes writes. It is good only if the primary's keeper reports that.
 func storeWrites(s answers.Store) (tone, string) {
 	switch o := s.Outage; {
+	case hasTwoWriters(s):
+		return bad, msg("Data at risk")
 	case o != nil && o.Unknown:
 		return unknown, msg("Unknown")
 	case o != nil && o.Reason != answers.OutageMoving, storestate.FailingPrimary(s) != "":
@@ -62,6 +64,10 @@ func storeWrites(s answers.Store) (tone, string) {
 		return good, msg("Open")
 	}
 	return unknown, msg("Unknown")
+}
+
+func hasTwoWriters(s answers.Store) bool {
+	return s.Outage != nil && s.Outage.Reason == answers.OutageTwoWriters
 }
 
 // storeProblem returns the worst thing that the server says about a store.
@@ -85,6 +91,8 @@ func storesVerdict(v *view, all []answers.Store) (tone, string) {
 		}
 	}
 	switch {
+	case slices.ContainsFunc(all, hasTwoWriters):
+		return bad, v.T("Data at risk")
 	case count[bad]+count[busy] > 0:
 		return bad, v.T("No writes in %d of %d stores", count[bad]+count[busy], len(all))
 	case count[unknown] > 0:

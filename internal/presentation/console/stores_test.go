@@ -96,3 +96,12 @@ func TestHostileTextInStoresStaysText(t *testing.T) {
 	f.see("/stores?q=%3Cscript%3E", `<script>alert("x")`)
 	f.see("/stores/a", `<script>alert("x")`)
 }
+
+func TestTwoWritersAreNotShownAsNoWrites(t *testing.T) {
+	s := failingStore("users-1")
+	s.Outage.Reason = answers.OutageTwoWriters
+
+	f := newFixture(t)
+	f.putStores(s)
+	f.see("/stores", "Data at risk")
+}

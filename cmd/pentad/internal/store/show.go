@@ -80,7 +80,10 @@ func writeStoreList(b *bytes.Buffer, found *answers.Stores) {
 }
 
 func outageWord(o *answers.Outage) string {
-	if o.Unknown {
+	switch {
+	case o.Reason == answers.OutageTwoWriters:
+		return "DATA AT RISK"
+	case o.Unknown:
 		return "UNKNOWN"
 	}
 	return "NO WRITES"
