@@ -54,6 +54,9 @@ func Unproven(s *v1alpha1.Store) (finding, remedy string) {
 		remedy = "make the webhook of " + primary + " answer Status as the open primary, and check its agent"
 		if s.Spec.HasKeepers() {
 			remedy = "start the keeper of " + primary + "; if it runs, see `pentad store show " + s.Name + "`"
+			if s.Status.Token != "" {
+				remedy += ". After an aborted switchover, a new keeper keeps the database closed until you confirm its data"
+			}
 		}
 
 	case v1alpha1.UnprovenPermit:

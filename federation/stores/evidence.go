@@ -60,7 +60,7 @@ type Member struct {
 	neverFollowed bool
 	// survives is set in the precheck of a Disaster, for all members except the old primary.
 	survives bool
-	// keeperOverdue is how much longer than a permit the agent has had no answer from the keeper.
+	// keeperOverdue is how much longer than a permit the keeper has not answered its agent, or has run no server.
 	keeperOverdue time.Duration
 }
 
@@ -147,9 +147,17 @@ func (m Member) up() bool {
 
 // lag returns how far the member is behind. A driver that can't reach the primary may report no lag, so the time without a source counts too.
 func (m Member) lag() answers.StoreLag {
-	reported := time.Duration(m.Findings.GetLagMs()) * time.Millisecond
-	return answers.StoreLag{Age: max(reported, m.Detached.Truncate(time.Second)), Bytes: m.Findings.GetLagBytes()}
+	lag := m.reportedLag()
+	lag.Age = max(lag.Age, m.Detached.Truncate(time.Second))
+	return lag
 }
+
+func (m Member) reportedLag() answers.StoreLag {
+	return answers.StoreLag{Age: time.Duration(m.Findings.GetLagMs()) * time.Millisecond, Bytes: m.Findings.GetLagBytes()}
+}
+
+// seesPrimaryOpen reports whether a standby's last look found its primary accepting writes.
+func (m Member) seesPrimaryOpen() bool { return m.up() && isGreen(m.Findings, fence.CheckPrimary) }
 
 func isRed(f *modelpb.StoreFindings, name string) bool {
 	return slices.ContainsFunc(f.GetChecks(), func(c *modelpb.StoreCheck) bool {

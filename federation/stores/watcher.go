@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/unitization/fence"
 )
 
 // clockSamples is the number of records from which an agent's clock is estimated. A record can arrive late, but never early, so the fastest
@@ -37,7 +39,7 @@ type watched struct {
 	hash     uint64
 	arrived  time.Time
 	findings *modelpb.StoreFindings
-	// unanswered is the arrival of the first record after the keeper's last answer.
+	// unanswered is the arrival of the first record after the keeper was last known to run its server.
 	unanswered time.Time
 	// ahead has, for each of the last records, the agent's time minus the time of arrival.
 	ahead   []time.Duration
@@ -107,7 +109,7 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 			}
 			m.Silence, m.Heard = log.Age()
 			m.Findings, m.Age, m.StandbyLags = memory.findings, now.Sub(memory.arrived), memory.standbyLags
-			if m.Findings.GetError() != "" {
+			if runsNoServer(m.Findings) {
 				m.keeperOverdue = now.Sub(memory.unanswered) - permitDuration(declared)
 			}
 			if len(memory.ahead) == clockSamples {
@@ -118,6 +120,9 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 		noteDetached(e, memories)
 		if primary != nil && s.Status.State == v1alpha1.StoreOpen && e.member(s.Status.Primary).state() == answers.MemberOpen {
 			primary.standbyLags = standbyLags(e)
+		}
+		if memory := memories[s.Status.Primary]; memory != nil && s.Status.State == v1alpha1.StoreOpen {
+			memory.raiseLags(e)
 		}
 		if n := len(s.Spec.Members); n < len(members) {
 			e.Members, e.Elastic = e.Members[:n:n], &e.Members[n]
@@ -144,7 +149,7 @@ func (m *watched) read(log *feed.Log, store, center string, now time.Time) bool 
 		return false
 	}
 	m.contact.note(findings, m.findings, now)
-	if m.findings.GetError() == "" {
+	if !runsNoServer(m.findings) {
 		m.unanswered = now
 	}
 	m.findings, m.arrived = findings, now
@@ -161,4 +166,21 @@ func standbyLags(e Evidence) map[string]answers.StoreLag {
 		}
 	}
 	return lags
+}
+
+// raiseLags takes higher lags from the standbys that have measured them while the primary accepted writes. The primary's own records
+// may be ten seconds apart.
+func (m *watched) raiseLags(e Evidence) {
+	for _, standby := range e.Members {
+		lag := standby.reportedLag()
+		if before, known := m.standbyLags[standby.Center]; known && lag.Age > before.Age && standby.seesPrimaryOpen() {
+			m.standbyLags = maps.Clone(m.standbyLags) // earlier Evidence has the map
+			m.standbyLags[standby.Center] = lag
+		}
+	}
+}
+
+// runsNoServer reports whether a keeper doesn't answer, or can't start its server.
+func runsNoServer(f *modelpb.StoreFindings) bool {
+	return f.GetError() != "" || isRed(f, fence.CheckProcess)
 }

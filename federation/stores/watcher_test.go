@@ -174,3 +174,22 @@ func BenchmarkPrecheck(b *testing.B) {
 		}
 	})
 }
+
+func seesPrimary(f *modelpb.StoreFindings) {
+	f.Checks = append(f.Checks, &modelpb.StoreCheck{Name: "primary", Light: modelpb.StoreLight_STORE_LIGHT_GREEN, Finding: "open"})
+}
+
+func TestALagCountsThatGrewAfterThePrimarysLastRecord(t *testing.T) {
+	store := newStore("db")
+	store.Spec.Replication = v1alpha1.ReplicationAsynchronous
+	s := newServer(t, store)
+
+	s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = 29_000 })
+	s.receives("a-vm", healthyFindings("db", "a"))
+	s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = 36_000 })
+	s.receives("a-vm", healthyFindings("db", "a"), func(f *modelpb.StoreFindings) { f.Error = "connection refused" })
+
+	if p := precheck(s.first(), v1alpha1.SwitchoverDisaster, "b"); p.Light != answers.Red {
+		t.Errorf("got %+v, want red", p)
+	}
+}

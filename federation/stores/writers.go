@@ -40,19 +40,22 @@ func (c checker) rivals() []answers.StoreCheck {
 	return []answers.StoreCheck{check("", checkWriters, answers.Red, finding, printable(seen.GetRemedy()))}
 }
 
-// unkept describes a primary that accepts writes although its keeper has been silent for longer than a permit. Both
+// unkept describes a primary that accepts writes although its keeper has not run it for longer than a permit. Both
 // texts are empty otherwise. A silent agent shows nothing, because its keeper may get permits from relays.
 func (c checker) unkept() (finding, remedy string) {
 	witnesses := c.centers(func(m Member) bool {
-		return m.up() && isGreen(m.Findings, fence.CheckPrimary) && c.primary.keeperOverdue > m.Silence+sightingLasts
+		return m.seesPrimaryOpen() && c.primary.keeperOverdue > m.Silence+sightingLasts
 	})
 	if len(witnesses) == 0 || c.primary.Silence > silentAfter || c.Store.Status.Unproven == v1alpha1.UnprovenPrimary {
 		return "", ""
 	}
 
-	finding = "the primary in " + c.primary.Center + " accepts writes, as seen from " + strings.Join(witnesses, ", ") +
-		", but its keeper doesn't answer, so Pentad may be unable to close it"
-	return finding, "if the database was started by hand, stop it and start its keeper; otherwise let the agent reach the keeper"
+	finding = "the primary in " + c.primary.Center + " accepts writes, as seen from " + strings.Join(witnesses, ", ") + ", but its keeper "
+	if c.primary.state() == answers.MemberDown {
+		return finding + "doesn't run it, so Pentad is unable to close it", "stop that database: its keeper then starts it again"
+	}
+	return finding + "doesn't answer, so Pentad may be unable to close it",
+		"if the database was started by hand, stop it and start its keeper; otherwise let the agent reach the keeper"
 }
 
 // outlivesProof returns a red check if a Disaster would take an old primary for closed that is seen to accept writes.

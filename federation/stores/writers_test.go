@@ -79,3 +79,17 @@ func TestCommitsAreObservedUnderTheStoresToken(t *testing.T) {
 		t.Errorf("got %+v, want alone under the token 7", got)
 	}
 }
+
+func TestNoDisasterIsAdvisedWhileAServerRunsBesideThePrimarysKeeper(t *testing.T) {
+	s := newServer(t, newStore("db"))
+	for range 7 { // each record takes a second
+		s.receives("b-vm", healthyFindings("db", "b"), seesPrimary)
+		s.receives("a-vm", healthyFindings("db", "a"), func(f *modelpb.StoreFindings) {
+			f.Checks = []*modelpb.StoreCheck{{Name: fence.CheckProcess, Light: modelpb.StoreLight_STORE_LIGHT_RED, Finding: "another runs"}}
+		})
+	}
+
+	if o := Outage(s.first()); o == nil || !o.Unknown || !strings.Contains(o.Remedy, "stop that database") {
+		t.Errorf("got %+v, want the advice to stop the database", o)
+	}
+}
