@@ -91,6 +91,36 @@ func TestADisasterOpensNoSecondWriterBesideAPrimaryWithoutAKeeper(t *testing.T) 
 	}
 }
 
+func TestAnAdoptionCanBeFinishedAfterAnAbortedDisaster(t *testing.T) {
+	p := startAsynchronous(t, "")
+	hz := p.machine("hz-a")
+	stop := hz.restartByHand()
+	p.declareAnew(p.object().Spec)
+	p.shows("Green +sh-a +role", "store", "show", "pair")
+
+	approval := p.plan(lossyDisaster + " --old-primary PoweredOff")
+	p.shows(`: (Approved|Frozen|Fencing)\n`, approval...)
+	p.shows(`hz-a\s+still\s+accepts\s+writes`, "switchover", "explain", approval[2])
+	p.write("hz-a", "2")
+	p.shows("Aborted", "switchover", "abort", approval[2])
+
+	// The primary gets its first keeper only now.
+	stop()
+	entries, err := os.ReadDir(hz.dir + "/keeper")
+	p.must(err)
+	for _, entry := range entries {
+		p.must(os.RemoveAll(filepath.Join(hz.dir, "keeper", entry.Name())))
+	}
+	p.powerOn("hz-a")
+
+	p.must(os.WriteFile(filepath.Join(hz.dir, "keeper", p.shows(`create the file \S*(resolved)`, "store", "show", "pair")), nil, 0o600))
+	p.succeeds("the primary takes writes", func() error { return p.exec("hz-a", patience, "INSERT INTO notes VALUES (3)") })
+	p.awaitHealth()
+	if !p.has("hz-a", "2") {
+		t.Error("the primary has lost a write")
+	}
+}
+
 func TestAPermitThatIsTurnedOnLaterCountsOnceAReleasedKeeperHoldsIt(t *testing.T) {
 	p := startAsynchronous(t, released.Binary(t))
 

@@ -51,7 +51,10 @@ func TestADisasterWaitsWhileTheOldPrimaryTakesWritesWithoutItsPermit(t *testing.
 				t.Fatal("both databases take writes")
 			}
 
+			// The estate's proxy accepts connections for a stopped server, so only the keeper can show that it is closed.
 			stop()
+			p.shows(`doesn't\s+answer\s+now`, "switchover", "explain", approval[2])
+			p.powerOn("hz-a")
 			p.shows(`, Done\n`, "switchover", "explain", approval[2])
 			p.write("sh-a", "3")
 		})

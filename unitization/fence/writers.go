@@ -2,20 +2,35 @@ package fence
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
-// WitnessPatience is how long a Witness waits for the next byte from a member. It exceeds the longest round trip between
-// regions, and a Disaster takes that much longer if the old primary's machine is silent.
-const WitnessPatience = 750 * time.Millisecond
-
 // Witness is a Database that can ask the databases of other members, even if they run without their keepers.
 type Witness interface {
-	// OpenAmong returns the names of the members whose databases accept writes now. It leaves out those that don't answer.
+	// Observe asks members whether they accept writes now. It gives a member up after it has sent nothing for patience.
 	// An error is about the driver's own server.
-	OpenAmong(context.Context, []Member) ([]string, error)
+	Observe(ctx context.Context, members []Member, patience time.Duration) (Sightings, error)
+}
+
+// Sightings says, by name, whether the databases of members accept writes. It lacks the members of which that is unknown.
+type Sightings map[string]bool
+
+// Add records a member's answer, or the error of the question. A refused connection shows that no server runs. Other
+// errors show nothing.
+func (s Sightings) Add(member string, open bool, err error) {
+	if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+		s[member] = open && err == nil
+	}
+}
+
+// Open returns the sorted names of the members that accept writes.
+func (s Sightings) Open() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(member string) bool { return !s[member] })
 }
 
 // The names of checks that say what a member has seen at the databases of others, which may run without their keepers.

@@ -50,11 +50,16 @@ func (m *member) inspectOnce(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
+	began := time.Now()
 	evidence := m.db.Inspect(ctx, task)
+	reached := slices.ContainsFunc(evidence.Checks, func(c fence.Check) bool { return c.Name == fence.CheckPrimary })
 	astray := slices.ContainsFunc(evidence.Checks, func(c fence.Check) bool { return c.Name == fence.CheckRole && c.Light == fence.Red })
 	pauses := slices.ContainsFunc(evidence.Checks, func(c fence.Check) bool { return c.Name == fence.CheckCopy })
 	m.change(func() {
 		m.evidence, m.inspected, m.inspectedEra = evidence, time.Now(), era
+		if reached {
+			m.rivals.inspection = m.inspected.Sub(began)
+		}
 		if m.era == era && m.core.holds && (pauses || astray && m.core.task.Action() == fence.Follow) {
 			// The delay keeps a check that Follow can't repair from causing a loop.
 			m.core.holds, m.retry.next = false, time.Now().Add(m.retry.pauses.Longest)

@@ -14,6 +14,8 @@ var (
 	errNoClaim = errors.New("the keeper doesn't open this member")
 	// errStray means that the member may have writes that no order allowed.
 	errStray = errors.New("the member may have writes that no order allowed, probably because it was promoted by hand")
+	// errUnvouched means that the member's data is right only if the keeper came too late for an aborted switchover.
+	errUnvouched = errors.New("the keeper is new, and has missed an aborted switchover, so the database may be empty or an old copy")
 	// errUnseen means that the keeper doesn't know yet whether its member was a primary.
 	errUnseen = errors.New("the driver has not accepted the database yet")
 )
@@ -173,6 +175,8 @@ func (c *core) checkClaim(t fence.Task, at *fence.Position) error {
 		return fmt.Errorf("%w: it is a standby, and no order has promoted it: %s", errNoClaim, elsewhere)
 	case m.Late && at == nil:
 		return fmt.Errorf("%w yet: the keeper is new, and can't read the token in the database", errNoClaim)
+	case m.Late && t.Action() == fence.Unfence && at.Epoch != t.Order.Token:
+		return fmt.Errorf("%w: %w", errNoClaim, errUnvouched)
 	case m.Late && at.Epoch != t.Order.Token:
 		return fmt.Errorf("%w: the keeper is new, and the database has the token %d instead of %d, so it may be empty or an old copy: %s",
 			errNoClaim, at.Epoch, t.Order.Token, elsewhere)
@@ -285,12 +289,19 @@ func (c *core) observe(open bool) (against bool) {
 	return c.task == nil && c.runsServer
 }
 
-// resolve records an operator's decision that the order in force applies to the stray writes too.
-func (c *core) resolve() {
-	if m := &c.mark; m.Stray {
+// resolve records an operator's decision that the order in force applies to the member's data as it is. It returns what that means,
+// or an empty string if there is nothing to decide.
+func (c *core) resolve() string {
+	switch m := &c.mark; {
+	case m.Stray:
 		m.clearStray()
 		m.Resolved, m.Done = true, false
+		return "the order in force now applies to the stray writes"
+	case m.Late && m.Claim == claimAdopted && c.action() == fence.Unfence:
+		m.Late = false
+		return "the member counts as the primary that the aborted switchover has left in place"
 	}
+	return ""
 }
 
 // action returns what the order in the mark means for this member. Without an order, the member is like a follower.

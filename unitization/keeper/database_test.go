@@ -100,16 +100,12 @@ func (l *life) CatchUp(ctx context.Context, s fence.Step) error {
 	return l.call(ctx, fence.CatchUp, s, func() error { return nil })
 }
 
-func (l *life) OpenAmong(_ context.Context, members []fence.Member) (names []string, err error) {
+func (l *life) Observe(context.Context, []fence.Member, time.Duration) (seen fence.Sightings, err error) {
 	err = l.act(func() error {
-		for _, m := range members {
-			if m.Name == l.rival {
-				names = append(names, m.Name)
-			}
-		}
+		seen = l.others
 		return nil
 	})
-	return names, err
+	return seen, err
 }
 
 func (l *life) Promote(ctx context.Context, s fence.Step) error {

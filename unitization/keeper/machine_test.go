@@ -35,8 +35,8 @@ type machine struct {
 	holdsPermit bool
 	// maintained and urgent go into the Tasks.
 	maintained, urgent bool
-	// rival names another member whose database accepts writes.
-	rival    string
+	// others is what the driver sees at the other members.
+	others   fence.Sightings
 	broken   breakage
 	resolved string
 	// before is called at the start of each call of the driver. Its error fails the call.

@@ -89,6 +89,7 @@ type member struct {
 	changed, roleChanged chan struct{}
 	evidence             fence.Evidence
 	inspected            time.Time
+	rivals               rivals
 	// inspectedEra is the era in which the driver began to gather the evidence.
 	inspectedEra uint64
 }

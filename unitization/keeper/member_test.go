@@ -468,3 +468,14 @@ func TestAPromoteWhoseServerEndsWhileTheClaimIsStoredIsNotReported(t *testing.T)
 		s.obeys(promote2, open2)
 	})
 }
+
+func TestAPrimaryThatGetsItsKeeperAfterAnAbortOpensWhenAnOperatorAgrees(t *testing.T) {
+	onMachine(t, "a", nil, func(s scene) {
+		s.fails(unfence1, "create the file "+s.resolved)
+		s.wantOpen(false)
+
+		s.resolve()
+		s.obeys(unfence1)
+		s.wantOpen(true)
+	})
+}

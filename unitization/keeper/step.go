@@ -60,6 +60,9 @@ func (m *member) failed(task *fence.Task, err error, now time.Time) {
 		err = fmt.Errorf("%w: %w", err, m.down)
 	case errors.Is(err, errStray):
 		err = fmt.Errorf("%w: %s", err, m.strayRemedy())
+	case errors.Is(err, errUnvouched):
+		err = fmt.Errorf("%w: if it has the primary's data, create the file %s on its machine; otherwise move the store by a switchover",
+			err, m.resolved)
 	}
 	if m.failure == nil || m.failure.Error() != err.Error() {
 		m.log.Warn("can't carry out the order, trying again", "action", task.Action().String(), "token", task.Order.Token,

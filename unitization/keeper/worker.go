@@ -170,12 +170,11 @@ func (m *member) readResolution() {
 		return
 	}
 	m.change(func() {
-		decision, reason := "refused", "the member has no stray writes"
-		if m.core.mark.Stray {
-			decision, reason = "accepted", "the order in force now applies to the stray writes"
+		decision, reason := "accepted", m.core.resolve()
+		if reason == "" {
+			decision, reason = "refused", "the member has no stray writes"
 		}
 		m.log.Info("audit", "caller", m.resolved, "request", "resolve", "decision", decision, "reason", reason)
-		m.core.resolve()
 		m.retry.reset()
 	})
 }

@@ -165,7 +165,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	}
 	if f.opens() {
 		d.noteReached(ctx, s)
-		f.others = d.askAll(ctx, task.Others(), fence.WitnessPatience, func(peer) bool { return false })
+		f.others = d.askAll(ctx, task.Others(), primaryLimit, func(peer) bool { return false })
 		f.twins = twins(f.others)
 	}
 	var source *view

@@ -110,6 +110,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		return evidence
 	}
 
+	unlimited := ctx
 	ctx, cancel := deadpeer.WithIdleTimeout(ctx, inspectLimit)
 	defer cancel()
 	var peers sync.WaitGroup
@@ -131,9 +132,11 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		behind = d.measureLag(ctx, primary, f.Sender != "")
 		evidence.Lag, evidence.LagBytes = behind.age, behind.bytes
 		add(checkLag(primary, behind))
-		writers = d.openAmong(ctx, []fence.Member{primary})
+		if behind.err == nil { // over a slow link, the lag has used up most of the time
+			writers = d.sightings(unlimited, []fence.Member{primary}, inspectLimit).Open()
+		}
 	} else if f.Open {
-		writers = d.openAmong(ctx, others)
+		writers = d.sightings(ctx, others, inspectLimit).Open()
 	}
 	peers.Wait()
 	f.Lacks = lacks && task.Acknowledgements > 0

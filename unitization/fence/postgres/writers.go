@@ -2,8 +2,8 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -11,31 +11,32 @@ import (
 	"pentad.dev/pentad/unitization/fence"
 )
 
-// OpenAmong implements fence.Witness.
-func (d *Driver) OpenAmong(ctx context.Context, members []fence.Member) ([]string, error) {
-	return d.openAmong(ctx, members), nil
+// Observe implements fence.Witness.
+func (d *Driver) Observe(ctx context.Context, members []fence.Member, patience time.Duration) (fence.Sightings, error) {
+	return d.sightings(ctx, members, patience), nil
 }
 
-// openAmong returns the names of the members whose servers answer and are not in recovery.
-func (d *Driver) openAmong(ctx context.Context, members []fence.Member) []string {
-	names := make([]string, len(members))
+// sightings asks members at once. A server accepts writes if it is not in recovery.
+func (d *Driver) sightings(ctx context.Context, members []fence.Member, patience time.Duration) fence.Sightings {
+	open := make([]bool, len(members))
+	errs := make([]error, len(members))
 
 	var asked sync.WaitGroup
 	for i, member := range members {
 		asked.Go(func() {
-			ctx, cancel := deadpeer.WithIdleTimeout(ctx, fence.WitnessPatience)
+			ctx, cancel := deadpeer.WithIdleTimeout(ctx, patience)
 			defer cancel()
 
-			var open bool
-			err := d.with(ctx, member, func(conn *pgx.Conn) error {
-				return conn.QueryRow(ctx, `SELECT NOT pg_is_in_recovery()`).Scan(&open)
+			errs[i] = d.with(ctx, member, func(conn *pgx.Conn) error {
+				return conn.QueryRow(ctx, `SELECT NOT pg_is_in_recovery()`).Scan(&open[i])
 			})
-			if err == nil && open {
-				names[i] = member.Name
-			}
 		})
 	}
 	asked.Wait()
 
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	seen := fence.Sightings{}
+	for i, member := range members {
+		seen.Add(member.Name, open[i], errs[i])
+	}
+	return seen
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/internal/witnesstest"
 )
 
 func TestMembersSeeWhoElseAcceptsWrites(t *testing.T) {
@@ -27,4 +28,10 @@ func TestMembersSeeWhoElseAcceptsWrites(t *testing.T) {
 
 	w.halt("a")
 	expectNo("b", fence.CheckPrimary)
+}
+
+func TestAStandbyObservesOtherMembersAtAnyDistance(t *testing.T) {
+	t.Parallel()
+	w := create(t, 0, "a", "b").start(t)
+	witnesstest.Run(t, w.Node("b").Database, w.Task("b", standing))
 }

@@ -2,12 +2,13 @@ package oracle
 
 import (
 	"context"
+	"time"
 
 	"pentad.dev/pentad/unitization/fence"
 )
 
-// OpenAmong implements fence.Witness.
-func (d *Driver) OpenAmong(ctx context.Context, members []fence.Member) ([]string, error) {
+// Observe implements fence.Witness.
+func (d *Driver) Observe(ctx context.Context, members []fence.Member, patience time.Duration) (fence.Sightings, error) {
 	s, err := d.local(ctx, "")
 	if err != nil {
 		return nil, err
@@ -18,20 +19,19 @@ func (d *Driver) OpenAmong(ctx context.Context, members []fence.Member) ([]strin
 	if err != nil {
 		return nil, err
 	}
-	return openPeers(d.askAll(ctx, members, fence.WitnessPatience, nil), own), nil
+	return sightings(d.askAll(ctx, members, patience, nil), own), nil
 }
 
 // seenOpen reports the other members that accept writes.
 func (f *facts) seenOpen() []fence.Check {
-	return fence.SeenOpen(f.task, f.own.open, openPeers(f.others, f.own))
+	return fence.SeenOpen(f.task, f.own.open, sightings(f.others, f.own).Open())
 }
 
-// openPeers returns the names of the peers that accept writes. A server that still waits for its copy has another lineage.
-func openPeers(peers []peer, own view) (names []string) {
+// sightings doesn't count a server with another lineage as open. It still waits for its copy.
+func sightings(peers []peer, own view) fence.Sightings {
+	seen := fence.Sightings{}
 	for _, p := range peers {
-		if p.err == nil && p.open && p.lineage == own.lineage {
-			names = append(names, p.Name)
-		}
+		seen.Add(p.Name, p.open && p.lineage == own.lineage, p.err)
 	}
-	return names
+	return seen
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/fence/internal/witnesstest"
 )
 
 func TestMembersSeeWhoElseAcceptsWrites(t *testing.T) {
@@ -14,4 +15,9 @@ func TestMembersSeeWhoElseAcceptsWrites(t *testing.T) {
 
 	g.sql("b", "SET GLOBAL read_only = OFF")
 	g.shows("a", order, fence.CheckRivals, fence.Yellow, "in b accepts writes")
+}
+
+func TestAReplicaObservesOtherMembersAtAnyDistance(t *testing.T) {
+	g := start(t, 2, 0)
+	witnesstest.Run(t, g.Node("b").Database, g.Task("b", open("a", 0)))
 }
