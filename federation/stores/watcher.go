@@ -122,7 +122,7 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 			primary.standbyLags = standbyLags(e)
 		}
 		if memory := memories[s.Status.Primary]; memory != nil && s.Status.State == v1alpha1.StoreOpen {
-			memory.raiseLags(e)
+			memory.updateLags(e)
 		}
 		if n := len(s.Spec.Members); n < len(members) {
 			e.Members, e.Elastic = e.Members[:n:n], &e.Members[n]
@@ -168,12 +168,15 @@ func standbyLags(e Evidence) map[string]answers.StoreLag {
 	return lags
 }
 
-// raiseLags takes higher lags from the standbys that have measured them while the primary accepted writes. The primary's own records
-// may be ten seconds apart.
-func (m *watched) raiseLags(e Evidence) {
+// updateLags takes the lags that standbys have measured while the primary accepted writes. The primary's own records may be ten
+// seconds apart. A standby without a source may report too little.
+func (m *watched) updateLags(e Evidence) {
 	for _, standby := range e.Members {
 		lag := standby.reportedLag()
-		if before, known := m.standbyLags[standby.Center]; known && lag.Age > before.Age && standby.seesPrimaryOpen() {
+		before, known := m.standbyLags[standby.Center]
+		changed := lag.Age > before.Age || lag.Age < before.Age && standby.Detached == 0
+
+		if known && changed && standby.seesPrimaryOpen() {
 			m.standbyLags = maps.Clone(m.standbyLags) // earlier Evidence has the map
 			m.standbyLags[standby.Center] = lag
 		}

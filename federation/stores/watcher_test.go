@@ -179,17 +179,22 @@ func seesPrimary(f *modelpb.StoreFindings) {
 	f.Checks = append(f.Checks, &modelpb.StoreCheck{Name: "primary", Light: modelpb.StoreLight_STORE_LIGHT_GREEN, Finding: "open"})
 }
 
-func TestALagCountsThatGrewAfterThePrimarysLastRecord(t *testing.T) {
-	store := newStore("db")
-	store.Spec.Replication = v1alpha1.ReplicationAsynchronous
-	s := newServer(t, store)
+func TestALagCountsThatChangedAfterThePrimarysLastRecord(t *testing.T) {
+	for _, c := range []struct {
+		first, last uint64
+		red         bool
+	}{{29_000, 36_000, true}, {36_000, 0, false}} {
+		store := newStore("db")
+		store.Spec.Replication = v1alpha1.ReplicationAsynchronous
+		s := newServer(t, store)
 
-	s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = 29_000 })
-	s.receives("a-vm", healthyFindings("db", "a"))
-	s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = 36_000 })
-	s.receives("a-vm", healthyFindings("db", "a"), func(f *modelpb.StoreFindings) { f.Error = "connection refused" })
+		s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = c.first })
+		s.receives("a-vm", healthyFindings("db", "a"))
+		s.receives("b-vm", healthyFindings("db", "b"), seesPrimary, func(f *modelpb.StoreFindings) { f.LagMs = c.last })
+		s.receives("a-vm", healthyFindings("db", "a"), func(f *modelpb.StoreFindings) { f.Error = "connection refused" })
 
-	if p := precheck(s.first(), v1alpha1.SwitchoverDisaster, "b"); p.Light != answers.Red {
-		t.Errorf("got %+v, want red", p)
+		if p := precheck(s.first(), v1alpha1.SwitchoverDisaster, "b"); (p.Light == answers.Red) != c.red {
+			t.Errorf("%+v: got %+v", c, p)
+		}
 	}
 }
