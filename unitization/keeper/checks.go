@@ -65,6 +65,7 @@ func (m *member) inspectOnce(ctx context.Context) {
 			m.core.holds, m.retry.next = false, time.Now().Add(m.retry.pauses.Longest)
 		}
 	})
+	m.watchWriters(ctx, task)
 }
 
 // Findings implements link.Keeper.

@@ -100,12 +100,14 @@ func (l *life) CatchUp(ctx context.Context, s fence.Step) error {
 	return l.call(ctx, fence.CatchUp, s, func() error { return nil })
 }
 
-func (l *life) Observe(context.Context, []fence.Member, time.Duration) (seen fence.Sightings, err error) {
-	err = l.act(func() error {
-		seen = l.others
-		return nil
-	})
-	return seen, err
+func (l *life) Observe(_ context.Context, _ []fence.Member, patience time.Duration) (seen fence.Sightings, _ error) {
+	var stalled bool
+	l.with(func() { seen, stalled = l.others, l.stalled })
+
+	if stalled {
+		time.Sleep(patience) // in virtual time
+	}
+	return seen, nil
 }
 
 func (l *life) Promote(ctx context.Context, s fence.Step) error {

@@ -36,7 +36,9 @@ type machine struct {
 	// maintained and urgent go into the Tasks.
 	maintained, urgent bool
 	// others is what the driver sees at the other members.
-	others   fence.Sightings
+	others fence.Sightings
+	// stalled says that one of them is silent.
+	stalled  bool
 	broken   breakage
 	resolved string
 	// before is called at the start of each call of the driver. Its error fails the call.

@@ -22,6 +22,29 @@ func TestADisasterDoesNotCatchUpBesideAnotherWriter(t *testing.T) {
 	})
 }
 
+func TestAShortStallDoesNotHideAWriterThatWasSeenDuringTheFence(t *testing.T) {
+	onMachine(t, "b", func(w *machine) { w.others = fence.Sightings{"a": true} }, func(s scene) {
+		s.obeys(standing, fence2)
+		time.Sleep(inspectEvery) // the permits end, in virtual time
+
+		s.with(func() { s.others, s.stalled = nil, true })
+		s.fails(catchUp2, "accepted writes a moment ago")
+
+		time.Sleep(sightingLasts) // the machine has really died
+		s.obeys(catchUp2)
+	})
+}
+
+func TestAPrimaryThatItsPermitHasHaltedBehindAProxyDelaysNoDisaster(t *testing.T) {
+	var r rivals
+	now := time.Now()
+
+	r.note("uid", fence.Sightings{"a": true}, sighting{at: now})
+	if err := r.judge("uid", nil, now, now.Add(time.Millisecond)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestBreakGlassCatchesUpBesideAnotherWriter(t *testing.T) {
 	onMachine(t, "b", func(w *machine) { w.others = fence.Sightings{"a": true} }, func(s scene) {
 		s.obeys(standing, fence2)
@@ -36,10 +59,10 @@ func TestBreakGlassCatchesUpBesideAnotherWriter(t *testing.T) {
 
 func TestANewDisasterDoesNotWaitForAMemberThatAnEarlierOneSawOpen(t *testing.T) {
 	var r rivals
-	if r.note("first", fence.Sightings{"a": true}) == nil {
+	if r.judge("first", fence.Sightings{"a": true}, time.Now(), time.Now()) == nil {
 		t.Error("an open member must stop the switchover")
 	}
-	if err := r.note("second", nil); err != nil {
+	if err := r.judge("second", nil, time.Now(), time.Now()); err != nil {
 		t.Error(err)
 	}
 }
