@@ -111,7 +111,7 @@ func TestAnApprovalIsForOnePlanAndInTime(t *testing.T) {
 
 func TestNothingElseMovesWhatARunningSwitchoverHolds(t *testing.T) {
 	t.Parallel()
-	u := newUnits(t, 1, unitsOptions{})
+	u := observing(t, unitsOptions{}) // otherwise the rise of the level may change the store meanwhile
 	ctx := t.Context()
 	sh := u.members["sh-a"]
 	sh.hold(fence.CatchUp, fence.Promote)
