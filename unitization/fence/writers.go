@@ -17,7 +17,7 @@ type Witness interface {
 	Observe(ctx context.Context, members []Member, patience time.Duration) (Sightings, error)
 }
 
-// Sightings says, by name, whether the databases of members accept writes. It lacks the members of which that is unknown.
+// Sightings says, by name, whether the databases of members accept writes. A member is missing if its state is unknown.
 type Sightings map[string]bool
 
 // Add records a member's answer, or the error of the question. A refused connection shows that no server runs. Other
