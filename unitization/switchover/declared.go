@@ -35,6 +35,8 @@ type Unit struct {
 	// Cells are in the declared order, which is the order of preference.
 	Cells []Cell
 	Store string
+	// AdditionalStores are the unit's other stores, sorted.
+	AdditionalStores []string
 }
 
 // Shards is an inclusive range.

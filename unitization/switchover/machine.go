@@ -28,6 +28,8 @@ func (d *draft) do(e Event) []Problem {
 	switch e := e.(type) {
 	case DeclareMap:
 		return d.declareMap(e)
+	case ChangeStores:
+		return d.changeStores(e)
 	case RetireMap:
 		return d.retireMap(e)
 	case DeclareStore:

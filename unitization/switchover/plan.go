@@ -139,7 +139,7 @@ func (p *planner) move(unitization string, r Range, from, to int, toUnit string,
 	}
 	unit, _ := p.unit(unitization, r.Unit)
 	p.moves = append(p.moves, Move{Unitization: unitization, From: from, To: to, Unit: r.Unit, ToUnit: toUnit,
-		Cells: r.Cells, ToCells: toCells, Store: unit.Store})
+		Cells: r.Cells, ToCells: toCells, Store: unit.Store, AdditionalStores: unit.AdditionalStores})
 }
 
 func (p *planner) unit(unitization, name string) (Unit, bool) {
@@ -186,11 +186,17 @@ func (p Plan) Hash() string {
 	for _, m := range p.Moves {
 		fmt.Fprintf(h, "move %q %d %d %q %q %q %q %q\n", m.Unitization, m.From, m.To, m.Unit, m.ToUnit, m.Cells,
 			m.ToCells, m.Store)
+		if len(m.AdditionalStores) > 0 {
+			fmt.Fprintf(h, "additional stores %q\n", m.AdditionalStores)
+		}
 	}
 	for _, m := range p.Stores {
 		fmt.Fprintf(h, "store %q %q %q\n", m.Store, m.Primary, m.Target)
 		if m.WithoutStandby {
 			fmt.Fprintln(h, "without standby")
+		}
+		if m.MayFallBehind {
+			fmt.Fprintln(h, "may fall behind")
 		}
 	}
 	if p.Terms != "" {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// evacuate moves everything out of a region or a center: the ranges with an active cell there, and those whose store has its
-// primary there.
+// evacuate moves everything out of a region or a center: the ranges with an active cell there, and those with a
+// store that has its primary there.
 func (p *planner) evacuate() {
 	field, place := "spec.evacuate.center", p.r.EvacuateCenter
 	if p.r.EvacuateRegion != "" {
@@ -57,36 +57,53 @@ func (p *planner) evacuateRange(field, unitization string, r Range) {
 		p.refuse(field, r.Unit, "owns shards %s of %s, and is not declared", span(r.From, r.To), unitization)
 		return
 	}
-	store := p.s.Stores[unit.Store]
-	primaryInside := store != nil && p.inside(p.primary(unit.Store))
-	var remaining []string
-	for _, cell := range r.Cells {
-		if !p.inside(CellCenter(cell)) {
-			remaining = append(remaining, cell)
+
+	stores := unit.AllStores()
+	var leaving []string
+	for _, name := range stores {
+		if p.s.Stores[name] != nil && p.inside(p.primary(name)) {
+			leaving = append(leaving, name)
 		}
 	}
-	if len(remaining) == len(r.Cells) && !primaryInside {
+
+	var cells, centers []string
+	for _, cell := range r.Cells {
+		if center := CellCenter(cell); !p.inside(center) {
+			cells = append(cells, cell)
+			centers = append(centers, center)
+		}
+	}
+	if len(cells) == len(r.Cells) && len(leaving) == 0 {
 		return
 	}
-	centers := p.outside(unit)
-	if len(remaining) == 0 || primaryInside {
+
+	// While a cell and a store stay outside, the other stores join them. Otherwise the unit gets a new place.
+	allLeave := len(leaving) > 0 && len(leaving) == len(stores)
+	if len(cells) == 0 || allLeave {
+		centers = p.outside(unit)
 		if len(centers) == 0 {
 			p.refuse(field, unit.Name, "the unit has no cell in an open center outside")
 			return
 		}
-		remaining = cellsIn(unit.Name, centers)
+		cells = cellsIn(unit.Name, centers)
 	}
-	p.move(unitization, r, r.From, r.To, r.Unit, remaining)
-	if !primaryInside {
-		return
+
+	p.move(unitization, r, r.From, r.To, r.Unit, cells)
+	for _, name := range leaving {
+		p.evacuateStore(field, name, centers)
 	}
-	primary, ok := p.nearestMember(store, centers, func(center string) bool { return !p.inside(center) })
+}
+
+// evacuateStore moves a primary to the member outside that is nearest to centers, unless its target is decided.
+func (p *planner) evacuateStore(field, name string, centers []string) {
+	primary, ok := p.nearestMember(p.s.Stores[name], centers, func(center string) bool { return !p.inside(center) })
 	if !ok {
-		p.refuse(field, unit.Store, "the store has no member in an open center outside")
+		p.refuse(field, name, "the store has no member in an open center outside")
 		return
 	}
-	if _, decided := p.targets[unit.Store]; !decided {
-		p.setTarget(unit.Store, primary, field)
+
+	if _, decided := p.targets[name]; !decided {
+		p.setTarget(name, primary, field)
 	}
 }
 

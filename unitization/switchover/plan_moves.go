@@ -29,6 +29,9 @@ func (p *planner) addMove(path string, r MoveRequest) {
 		left = append(left, p.addShards(fmt.Sprintf("%s.shards[%d]", path, i), r, m, s, to, cells)...)
 	}
 	p.movePrimary(path, r, unit.Store, left)
+	for _, name := range unit.AdditionalStores {
+		p.movePrimary(path, r, name, left)
+	}
 }
 
 func (p *planner) unitsOf(path string, r MoveRequest) (unit, to Unit, ok bool) {
@@ -47,6 +50,9 @@ func (p *planner) unitsOf(path string, r MoveRequest) (unit, to Unit, ok bool) {
 	case to.Store != unit.Store:
 		p.refuse(path+".toUnit", r.ToUnit, "has store %q, and %s has %q: data does not move between stores", to.Store,
 			unit.Name, unit.Store)
+	case !slices.Equal(to.AdditionalStores, unit.AdditionalStores):
+		p.refuse(path+".toUnit", r.ToUnit, "has the stores %q, and %s has %q: data does not move between stores",
+			to.AllStores(), unit.Name, unit.AllStores())
 	default:
 		return unit, to, true
 	}
@@ -103,7 +109,8 @@ func (p *planner) addShards(path string, r MoveRequest, m *Map, s Shards, to Uni
 		default:
 			left = append(left, minus(have.Cells, cells)...)
 			p.moves = append(p.moves, Move{Unitization: r.Unitization, From: from, To: until, Unit: have.Unit,
-				ToUnit: to.Name, Cells: have.Cells, ToCells: cells, Store: to.Store})
+				ToUnit: to.Name, Cells: have.Cells, ToCells: cells,
+				Store: to.Store, AdditionalStores: to.AdditionalStores})
 		}
 	}
 	return left
@@ -168,7 +175,9 @@ func (p *planner) toBaseline() {
 			continue
 		}
 		for _, unit := range declared.Units {
-			used[unit.Store] = true
+			for _, name := range unit.AllStores() {
+				used[name] = true
+			}
 			var centers []string
 			for _, cell := range unit.Cells {
 				if !cell.Standby {
@@ -199,7 +208,7 @@ func (p *planner) returnShards(field, unitization string, m *Map, s Shards, unit
 		for _, center := range centers {
 			p.checkCenter(field, center)
 		}
-		if owner, _ := p.unit(unitization, have.Unit); owner.Store != unit.Store {
+		if owner, _ := p.unit(unitization, have.Unit); !slices.Equal(owner.AllStores(), unit.AllStores()) {
 			p.refuse(field, unit.Name, "shards %s are unit %s's, which has another store", span(from, to), have.Unit)
 			continue
 		}

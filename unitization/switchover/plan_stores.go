@@ -48,14 +48,14 @@ func (p *planner) primary(name string) string {
 // closeStores finds the stores that close, and adds every range whose unit uses one of them: a fence stops the writes of all these
 // ranges, so they move together.
 func (p *planner) closeStores() {
-	for _, m := range p.moves {
-		if m.Store != "" && p.s.Stores[m.Store] == nil {
-			p.refuse("spec", m.Store, "there is no such store, and unit %s needs it", m.Unit)
-		}
-	}
 	names := map[string]bool{}
 	for _, m := range p.moves {
-		names[m.Store] = true
+		for _, name := range m.allStores() {
+			names[name] = true
+			if p.s.Stores[name] == nil {
+				p.refuse("spec", name, "there is no such store, and unit %s needs it", m.Unit)
+			}
+		}
 	}
 	for name := range p.targets {
 		names[name] = true
@@ -63,19 +63,50 @@ func (p *planner) closeStores() {
 	for _, name := range p.r.WithoutStandby {
 		names[name] = true
 	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+
+	for queue := slices.Sorted(maps.Keys(names)); len(queue) > 0; queue = queue[1:] {
+		name, known := queue[0], len(p.moves)
 		if store := p.s.Stores[name]; store != nil && p.closes(name, store) {
 			p.close(name, store)
 		}
+
+		// The added ranges may have other stores that a restore has closed. They must not open without these.
+		for _, m := range p.moves[known:] {
+			for _, other := range m.allStores() {
+				if !names[other] {
+					names[other] = true
+					queue = append(queue, other)
+				}
+			}
+		}
 	}
+
+	for i, move := range p.stores {
+		p.stores[i].MayFallBehind = p.mayLose(move) && oneOfSeveral(p.moves, move.Store)
+	}
+}
+
+// mayLose reports whether a store may lack acknowledged writes after its move.
+func (p *planner) mayLose(move StoreMove) bool {
+	store := p.s.Stores[move.Store]
+	guaranteed := store.Guaranteed() && (!move.WithoutStandby || len(store.Members) <= 2 && !store.Restored)
+	stays := move.Target == move.Primary && !store.Restored
+
+	return p.r.Mode == Disaster && !guaranteed && !stays
 }
 
 func (p *planner) closes(name string, store *Store) bool {
 	if aimed, ok := p.targets[name]; ok && aimed.center != store.Primary || !store.Accepting || slices.Contains(p.r.WithoutStandby, name) {
 		return true
 	}
+
+	// A switchover that one store of a unit holds up has locked the others too, and its successor needs every lock.
+	if old := p.s.Switchovers[p.r.Supersedes]; old != nil && old.Plan.has(name) && oneOfSeveral(old.Plan.Moves, name) {
+		return true
+	}
+
 	return p.r.Mode == Disaster && slices.ContainsFunc(p.moves, func(m Move) bool {
-		return m.Store == name && len(minus(m.Cells, m.ToCells)) > 0
+		return m.uses(name) && len(minus(m.Cells, m.ToCells)) > 0
 	})
 }
 
@@ -90,7 +121,7 @@ func (p *planner) close(name string, store *Store) {
 	for unitization := range sorted(p.s.Maps) {
 		p.keep(unitization, func(r Range) bool {
 			unit, _ := p.unit(unitization, r.Unit)
-			return unit.Store == name
+			return unit.uses(name)
 		})
 	}
 	if p.r.Mode == Disaster && !store.Synchronous && !p.r.AcceptDataLoss && !store.keepsPrimary(move) {

@@ -110,9 +110,9 @@ func TestEvacuationExpands(t *testing.T) {
 	plan, problems := MakePlan(smallWorld(), smallState(t), evacuateHangzhou)
 	want := Plan{
 		Moves: []Move{
-			{"files", 0, 3, "v", "v", []string{"v.hz-a", "v.hz-b"}, []string{"v.sh-a"}, ""},
-			{"users", 0, 4, "u1", "u1", []string{"u1.hz-a", "u1.hz-b"}, []string{"u1.sh-a", "u1.sh-b"}, "s"},
-			{"users", 5, 9, "u2", "u2", []string{"u2.hz-a", "u2.hz-b"}, []string{"u2.sh-a"}, "s"},
+			{"files", 0, 3, "v", "v", []string{"v.hz-a", "v.hz-b"}, []string{"v.sh-a"}, "", nil},
+			{"users", 0, 4, "u1", "u1", []string{"u1.hz-a", "u1.hz-b"}, []string{"u1.sh-a", "u1.sh-b"}, "s", nil},
+			{"users", 5, 9, "u2", "u2", []string{"u2.hz-a", "u2.hz-b"}, []string{"u2.sh-a"}, "s", nil},
 		},
 		Stores: []StoreMove{{Store: "s", Primary: "hz-a", Target: "sh-a"}},
 	}

@@ -149,15 +149,27 @@ func (d *draft) orderRestored(name string, action Action, member string, token u
 		Step: r.Step}
 }
 
-// follow makes target the primary of a store, and gives the ranges that use the store to a cell beside it.
+// follow makes target the primary of a store, and gives the ranges that use the store to a cell beside it. The cells of
+// a unit with several stores follow only Unit.Store, so the order of the reports doesn't matter.
 func (d *draft) follow(w World, name, target string) {
 	plan := Plan{Stores: []StoreMove{{Store: name, Primary: d.Stores[name].Primary, Target: target}}}
 	for unitization, m := range sorted(d.Maps) {
 		for _, r := range m.Ranges {
-			if unit, _ := w.unit(unitization, r.Unit); r.restored() && unit.Store == name {
-				plan.Moves = append(plan.Moves, Move{Unitization: unitization, From: r.From, To: r.To, Unit: r.Unit,
-					ToUnit: r.Unit, Cells: r.Cells, ToCells: w.beside(unit, target, r.Cells), Store: name})
+			unit, _ := w.unit(unitization, r.Unit)
+			if !r.restored() || !unit.uses(name) {
+				continue
 			}
+
+			cells := r.Cells
+			if name == unit.Store {
+				cells = w.beside(unit, target, r.Cells)
+			}
+			plan.Moves = append(plan.Moves, Move{
+				Unitization: unitization, From: r.From, To: r.To,
+				Unit: r.Unit, ToUnit: r.Unit,
+				Cells: r.Cells, ToCells: cells,
+				Store: unit.Store, AdditionalStores: unit.AdditionalStores,
+			})
 		}
 	}
 	epoch := d.nextEpoch()
@@ -189,18 +201,19 @@ func (d *draft) reportedRestored(e StoreReported) {
 	d.endRestore()
 }
 
-// reopen ends the freeze of a store and of the ranges that use it, in one entry.
+// reopen ends the freeze of a store and of the ranges that have no other closed store, in one entry.
 func (d *draft) reopen(name string) {
 	r := d.editRecovery(name)
 	r.Phase = PhaseOpened
+	target := r.Plan.Stores[0].Target
+	d.openStore(name, target)
+
 	epoch := d.nextEpoch()
 	d.changeMoves(r.Plan, true, func(m Move, r *Range) {
-		if r.restored() {
+		if r.restored() && d.allOpen(m.allStores()) {
 			r.Frozen, r.Since = false, epoch
 		}
 	})
-	target := r.Plan.Stores[0].Target
-	d.openStore(name, target)
 	d.orderRestored(name, Open, target, epoch)
 }
 

@@ -46,7 +46,7 @@ type Range struct {
 	// Cells lists the cells that take writes by name (<unit>.<center>), sorted.
 	Cells  []string
 	Frozen bool
-	// Since is the epoch in which Unit, Cells or Frozen last changed.
+	// Since is the epoch in which Unit, Cells or Frozen last changed, or the unit got a store with a higher token.
 	Since uint64
 	// Left lists the cells that took writes until the freeze in epoch Since, which must acknowledge it. It is empty unless the
 	// range is frozen and not yet committed.
@@ -240,6 +240,8 @@ type Move struct {
 	Unit, ToUnit   string
 	Cells, ToCells []string // sorted
 	Store          string   // the unit's store, which need not be in Plan.Stores
+	// AdditionalStores are the unit's other stores, sorted. They need not be in Plan.Stores either.
+	AdditionalStores []string `json:",omitempty"`
 }
 
 // StoreMove is a store with its old and its new primary, which may be the same.
@@ -248,6 +250,8 @@ type StoreMove struct {
 	Primary, Target string
 	// WithoutStandby says that the target opens without waiting for a standby.
 	WithoutStandby bool `json:",omitempty"`
+	// MayFallBehind says that the store may lose its last writes, while other stores of the same unit keep later ones.
+	MayFallBehind bool `json:",omitempty"`
 }
 
 // Problem is a reason for a refusal: the wrong field of the object, its value, and the rule.

@@ -55,7 +55,7 @@ func (d *draft) retireStore(e RetireStore) []Problem {
 	}
 	for name, sw := range sorted(d.Switchovers) {
 		moves := sw.Plan.has(e.Store) ||
-			slices.ContainsFunc(sw.Plan.Moves, func(m Move) bool { return m.Store == e.Store })
+			slices.ContainsFunc(sw.Plan.Moves, func(m Move) bool { return m.uses(e.Store) })
 		if moves && !sw.Phase.Ended() {
 			return problem("metadata.name", e.Store, "switchover %s moves it: end or delete that first", name)
 		}
