@@ -37,6 +37,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.capacity", func(o Object) bool { return o.(*ServicePolicy).Spec.Capacity != nil }},
 	},
 	KindUnitization: {
+		{6, "spec.units[].additionalStores", hasAdditionalStores},
 		{5, "spec.reservedKeys", func(o Object) bool { return o.(*Unitization).Spec.ReservedKeys != nil }},
 		{5, "spec.key.function: CRC32", hashesKeys},
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},

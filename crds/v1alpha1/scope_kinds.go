@@ -41,7 +41,7 @@ func (s *Scope) addUnitization(u *Unitization, _ Lookup) {
 		s.addService(service.Name)
 	}
 	for _, unit := range u.Spec.Units {
-		s.add(KeyStore, unit.Store)
+		s.add(KeyStore, unit.AllStores()...)
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *Scope) addSwitchover(o *Switchover, lookup Lookup) {
 func (s *Scope) addMovedStore(lookup Lookup, name string) {
 	s.add(KeyStore, name)
 	for u := range lookup.Unitizations() {
-		if slices.ContainsFunc(u.Spec.Units, func(unit Unit) bool { return unit.Store == name }) {
+		if slices.ContainsFunc(u.Spec.Units, func(unit Unit) bool { return unit.HasStore(name) }) {
 			s.addUnitization(u, lookup)
 		}
 	}

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -114,6 +115,10 @@ func validateStoreDelete(store *Store, lookup Lookup) field.ErrorList {
 	}
 	for unitization := range lookup.Unitizations() {
 		for _, unit := range unitization.Spec.Units {
+			if slices.Contains(unit.AdditionalStores, store.Name) {
+				return inUse(store, "unit %q of unitization %q has data there: remove it from additionalStores first",
+					unit.Name, unitization.Name)
+			}
 			if unit.Store == store.Name {
 				return inUse(store, "unit %q of unitization %q has its data there: delete the unit first",
 					unit.Name, unitization.Name)

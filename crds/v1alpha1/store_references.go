@@ -36,7 +36,7 @@ func validatePermitHeld(store *Store, lookup Lookup) field.ErrorList {
 	for unitization := range lookup.Unitizations() {
 		for i := range unitization.Spec.Units {
 			unit := &unitization.Spec.Units[i]
-			if unit.Store != store.Name {
+			if !unit.HasStore(store.Name) {
 				continue
 			}
 			if why := unfit(store, &unitization.Spec); why != "" {

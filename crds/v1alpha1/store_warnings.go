@@ -46,7 +46,9 @@ func StoresLeftBehind(spec *SwitchoverSpec, lookup Lookup) (all []string) {
 	}
 	for u := range lookup.Unitizations() {
 		for _, unit := range u.Spec.Units {
-			moved[unit.Store] = true
+			for _, name := range unit.AllStores() {
+				moved[name] = true
+			}
 		}
 	}
 	for s := range lookup.Stores() {

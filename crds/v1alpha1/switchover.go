@@ -115,14 +115,14 @@ type Move struct {
 	// +optional
 	// +listType=atomic
 	Shards []ShardRange `json:"shards,omitempty"`
-	// toUnit owns the shards afterwards. Empty: the same unit. Both units must have the same store.
+	// toUnit owns the shards afterwards. Empty: the same unit. Both units must have the same stores.
 	// +optional
 	ToUnit string `json:"toUnit,omitempty"`
 	// toCenters are the centers of the cells that are active afterwards.
 	// +listType=set
 	ToCenters []string `json:"toCenters"`
-	// toPrimary is the center of the store's primary afterwards. Empty: the primary stays, or moves to one of toCenters if it must
-	// move.
+	// toPrimary is the center of the primaries of all the unit's stores afterwards. Empty: each primary stays, or
+	// moves to one of toCenters if it must move.
 	// +optional
 	ToPrimary string `json:"toPrimary,omitempty"`
 }
@@ -312,6 +312,10 @@ type PlannedStore struct {
 	Primary string `json:"primary"`
 	// toPrimary is the center of the primary after the switchover. If it is the same, the store only closes and opens again.
 	ToPrimary string `json:"toPrimary"`
+	// mayFallBehind says that this Disaster may lose the store's last writes, while other stores of the same unit keep
+	// later ones. The stores are then left at different moments.
+	// +optional
+	MayFallBehind bool `json:"mayFallBehind,omitempty"`
 }
 
 // SwitchoverApproval is the body of a POST to the subresource approve.

@@ -54,6 +54,10 @@ func validateMoveReferences(path *field.Path, move *Move, lookup Lookup) field.E
 			errs = append(errs, field.Invalid(path.Child("toUnit"), move.ToUnit, fmt.Sprintf(
 				"must have the store of unit %q, %q, and has %q: a Switchover moves no data from one store to another",
 				move.Unit, from.Store, to.Store)))
+		} else if from != nil && !sameAdditionalStores(from, to) {
+			errs = append(errs, field.Invalid(path.Child("toUnit"), move.ToUnit, fmt.Sprintf(
+				"must have the additionalStores of unit %q, %q, and has %q: a Switchover moves no data between stores",
+				move.Unit, from.AdditionalStores, to.AdditionalStores)))
 		}
 	}
 	for i, r := range move.Shards {
@@ -102,13 +106,16 @@ func validateTargetPrimary(path *field.Path, unit *Unit, center string, lookup L
 	if center == "" {
 		return nil
 	}
-	store, ok := lookup.Store(unit.Store)
-	if !ok {
+	if _, ok := lookup.Store(unit.Store); !ok {
 		return field.ErrorList{field.Invalid(path, center, fmt.Sprintf("must not be set: unit %q has no store", unit.Name))}
 	}
-	if !hasMember(store.Joined(), center) { // the plan of a Switchover refuses an elastic member that has not joined
-		return field.ErrorList{field.Invalid(path, center,
-			fmt.Sprintf("must be the center of a member of store %q", store.Name))}
+
+	for _, name := range unit.AllStores() {
+		// The plan of a Switchover refuses an elastic member that has not joined.
+		if store, ok := lookup.Store(name); ok && !hasMember(store.Joined(), center) {
+			return field.ErrorList{field.Invalid(path, center,
+				fmt.Sprintf("must be the center of a member of store %q", name))}
+		}
 	}
 	return nil
 }

@@ -135,6 +135,13 @@ type Unit struct {
 	// City units have no store.
 	// +optional
 	Store string `json:"store,omitempty"`
+	// additionalStores are up to 31 more Stores with the unit's data, such as one for each service. They need store,
+	// and follow the same rules. One Switchover moves them all. You can add a store while the unit owns shards. To
+	// remove one then, list it in the annotation pentad.dev/unused-stores. The list can't change while a switchover
+	// moves the unit, or while a restore reconciles its stores.
+	// +optional
+	// +listType=set
+	AdditionalStores []string `json:"additionalStores,omitempty"`
 }
 
 // ShardRange is an inclusive range of shards.

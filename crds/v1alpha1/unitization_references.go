@@ -19,8 +19,8 @@ func takenByOthers(than string, lookup Lookup) taken {
 		}
 		for _, unit := range other.Spec.Units {
 			t.units[unit.Name] = other.Name
-			if unit.Store != "" {
-				t.stores[unit.Store] = other.Name
+			for _, name := range unit.AllStores() {
+				t.stores[name] = other.Name
 			}
 		}
 		for _, service := range other.Spec.Services {
@@ -52,8 +52,8 @@ func validateUnitizationReferences(unitization, old *Unitization, lookup Lookup)
 			}
 			errs = append(errs, bad...)
 		}
-		if unit.Store != "" {
-			errs = append(errs, validateUnitStore(path.Child("store"), unit, &unitization.Spec, others, lookup)...)
+		for j, name := range unit.AllStores() {
+			errs = append(errs, validateUnitStore(storePath(path, j), name, &unitization.Spec, others, lookup)...)
 		}
 	}
 	for i, service := range unitization.Spec.Services {
@@ -90,18 +90,18 @@ func validateCellClusters(path *field.Path, cell *Cell, clusters []*Cluster) fie
 		fmt.Sprintf("selects no cluster of center %q: a cell runs in clusters of its center", cell.Center))}
 }
 
-func validateUnitStore(path *field.Path, unit *Unit, spec *UnitizationSpec, others taken,
+func validateUnitStore(path *field.Path, name string, spec *UnitizationSpec, others taken,
 	lookup Lookup) field.ErrorList {
-	store, ok := lookup.Store(unit.Store)
+	store, ok := lookup.Store(name)
 	if !ok {
-		return field.ErrorList{notFound(path, unit.Store, "must be the name of a declared Store")}
+		return field.ErrorList{notFound(path, name, "must be the name of a declared Store")}
 	}
-	if other, ok := others.stores[unit.Store]; ok {
-		return field.ErrorList{duplicate(path, unit.Store, fmt.Sprintf(
+	if other, ok := others.stores[name]; ok {
+		return field.ErrorList{duplicate(path, name, fmt.Sprintf(
 			"units of unitization %q have their data there, and a store belongs to one Unitization", other))}
 	}
 	if why := unfit(store, spec); why != "" {
-		return field.ErrorList{field.Invalid(path, unit.Store, why)}
+		return field.ErrorList{field.Invalid(path, name, why)}
 	}
 	return nil
 }

@@ -78,6 +78,7 @@ func validateUnitsUpdate(path *field.Path, unitization, old *Unitization) field.
 		if holds {
 			errs = append(errs, immutable(path.Child("store"), unit.Store, was.Store,
 				fmt.Sprintf("%s, and its data are there; %s", what, moveFirst))...)
+			errs = append(errs, validateStoresKept(path.Child("additionalStores"), unitization, unit, &was)...)
 		}
 		for _, cell := range was.Cells {
 			if what, ok := held.cells[cellName(was.Name, cell.Center)]; ok && !hasCell(unit, cell.Center) {

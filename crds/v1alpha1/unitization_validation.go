@@ -185,6 +185,7 @@ func validateUnit(path *field.Path, spec *UnitizationSpec, unit *Unit) field.Err
 				true: "owns the only shard", false: "owns nothing"}[unit.Type.Owns()])))
 	}
 	errs = append(errs, validateCells(path.Child("cells"), unit)...)
+	errs = append(errs, validateAdditionalStores(path.Child("additionalStores"), unit)...)
 	store := path.Child("store")
 	if unit.Store != "" {
 		errs = append(errs, validateLabel(store, unit.Store, "orders-rz01")...)

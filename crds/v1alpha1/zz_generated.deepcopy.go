@@ -5266,6 +5266,11 @@ func (in *Unit) DeepCopyInto(out *Unit) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.AdditionalStores != nil {
+		in, out := &in.AdditionalStores, &out.AdditionalStores
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	return
 }
 

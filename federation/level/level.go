@@ -55,6 +55,7 @@
 //   - The command StoreReports carries these observations. Agents send StoreReport.observed at every level, so that doctor can name the
 //     triggers that level 6 would disarm; earlier servers ignore the field.
 //   - Application.status.clusters[].provisional, also in the record Assignment: agents delete data only for a good release.
+//   - Unitization.spec: units[].additionalStores, and storePlan[].mayFallBehind in the plans that move such units.
 //   - The record StoreWebhookReport: who may call the webhook of a store.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
 //   - A Disaster needs no acceptDataLoss for an asynchronous store that keeps its primary.

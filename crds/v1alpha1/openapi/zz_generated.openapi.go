@@ -8315,7 +8315,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_Move(ref common.ReferenceCallback) co
 					},
 					"toUnit": {
 						SchemaProps: spec.SchemaProps{
-							Description: "toUnit owns the shards afterwards. Empty: the same unit. Both units must have the same store.",
+							Description: "toUnit owns the shards afterwards. Empty: the same unit. Both units must have the same stores.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -8341,7 +8341,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_Move(ref common.ReferenceCallback) co
 					},
 					"toPrimary": {
 						SchemaProps: spec.SchemaProps{
-							Description: "toPrimary is the center of the store's primary afterwards. Empty: the primary stays, or moves to one of toCenters if it must move.",
+							Description: "toPrimary is the center of the primaries of all the unit's stores afterwards. Empty: each primary stays, or moves to one of toCenters if it must move.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9055,6 +9055,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_PlannedStore(ref common.ReferenceCall
 							Description: "toPrimary is the center of the primary after the switchover. If it is the same, the store only closes and opens again.",
 							Default:     "",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mayFallBehind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mayFallBehind says that this Disaster may lose the store's last writes, while other stores of the same unit keep later ones. The stores are then left at different moments.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
@@ -15791,6 +15798,25 @@ func schema_pentaddev_pentad_crds_v1alpha1_Unit(ref common.ReferenceCallback) co
 							Description: "store is the Store with the unit's data. Units of other Unitizations can't use it. A Sharded or Global unit needs a store if it has several active cells, if isolation is Keep, or if guard is false. The store can't be changed while the unit owns shards. City units have no store.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"additionalStores": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "additionalStores are up to 31 more Stores with the unit's data, such as one for each service. They need store, and follow the same rules. One Switchover moves them all. You can add a store while the unit owns shards. To remove one then, list it in the annotation pentad.dev/unused-stores. The list can't change while a switchover moves the unit, or while a restore reconciles its stores.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
 						},
 					},
 				},
