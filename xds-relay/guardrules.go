@@ -24,10 +24,17 @@ func (p *pipeline) addLoadTest(rules *permitpb.RulesResponse, declared []catalog
 	if !ok {
 		return
 	}
+
+	lacksShadow := func(name string) bool {
+		var store v1alpha1.Store
+		record, ok := intent.Get(v1alpha1.KindStore, name)
+		return !ok || json.Unmarshal(record.Value, &store) != nil || store.Spec.Shadow == nil
+	}
+
 	for i, r := range rules.GetRules() {
 		for _, unit := range declared[i].Spec.Units {
-			var store v1alpha1.Store
-			if record, ok := intent.Get(v1alpha1.KindStore, unit.Store); ok && json.Unmarshal(record.Value, &store) == nil && store.Spec.Shadow != nil {
+			// A guard doesn't know which store a request writes to, so each of them needs a shadow.
+			if stores := unit.AllStores(); len(stores) > 0 && !slices.ContainsFunc(stores, lacksShadow) {
 				r.ShadowedUnits = append(r.ShadowedUnits, unit.Name)
 			}
 		}

@@ -16,7 +16,10 @@ import (
 func reservingUsers() []catalog.Rules {
 	return []catalog.Rules{{Unitization: "users", Spec: &v1alpha1.UnitizationSpec{
 		ReservedKeys: &v1alpha1.ReservedKeys{Prefix: "99", Length: 6},
-		Units:        []v1alpha1.Unit{{Name: "rz01", Store: "plain"}, {Name: "rz02", Store: "shadowed"}, {Name: "rz03"}},
+		Units: []v1alpha1.Unit{
+			{Name: "rz01", Store: "plain"}, {Name: "rz02", Store: "shadowed"}, {Name: "rz03"},
+			{Name: "rz04", Store: "shadowed", AdditionalStores: []string{"plain"}},
+		},
 	}}}
 }
 

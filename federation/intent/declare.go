@@ -49,7 +49,45 @@ func (e *entry) declareUnits(o v1alpha1.Object, current *Object) field.ErrorList
 	if e.f.config.broken.has(brokenReapply) && current != nil {
 		e.advance(switchover.RetireMap{Unitization: o.GetName()})
 	}
-	return e.advance(declareMap(o.(*v1alpha1.Unitization)))
+
+	units := o.(*v1alpha1.Unitization)
+	if errs := e.advance(declareMap(units)); len(errs) > 0 {
+		return errs
+	}
+
+	old, _ := current.Declared().(*v1alpha1.Unitization)
+	return e.changeStores(units, old)
+}
+
+// changeStores updates the ownership with each changed list of several stores. old is nil for a creation.
+func (e *entry) changeStores(o, old *v1alpha1.Unitization) (errs field.ErrorList) {
+	before := map[string]v1alpha1.Unit{}
+	if old != nil {
+		for _, unit := range old.Spec.Units {
+			before[unit.Name] = unit
+		}
+	}
+
+	for i, unit := range o.Spec.Units {
+		was := before[unit.Name]
+		if len(unit.AdditionalStores)+len(was.AdditionalStores) == 0 {
+			continue
+		}
+
+		added := slices.DeleteFunc(unit.AllStores(), was.HasStore)
+		removed := slices.DeleteFunc(was.AllStores(), unit.HasStore)
+		if len(added)+len(removed) == 0 {
+			continue
+		}
+
+		errs = append(errs, e.advance(switchover.ChangeStores{
+			Unitization: o.Name,
+			Unit:        unit.Name,
+			Added:       added,
+			Field:       fmt.Sprintf("spec.units[%d].additionalStores", i),
+		})...)
+	}
+	return errs
 }
 
 // declareSwitchover plans a new switchover. Its spec can't change later.

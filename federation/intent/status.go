@@ -173,7 +173,7 @@ func (e *entry) switchoverStatus(o *v1alpha1.Switchover, s *switchover.Switchove
 	status.Plan, status.Approvals = plannedMoves(s.Plan), e.approvalsOf(o)
 	for _, m := range s.Plan.Stores {
 		status.StorePlan = append(status.StorePlan, v1alpha1.PlannedStore{
-			Store: m.Store, Primary: m.Primary, ToPrimary: m.Target,
+			Store: m.Store, Primary: m.Primary, ToPrimary: m.Target, MayFallBehind: m.MayFallBehind,
 		})
 	}
 	status.Measured, status.EstimatedDataLoss = o.Status.Measured, o.Status.EstimatedDataLoss

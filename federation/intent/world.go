@@ -2,6 +2,7 @@ package intent
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -123,6 +124,7 @@ func declaredUnits(o *v1alpha1.Unitization) switchover.Unitization {
 		unit := &o.Spec.Units[i]
 		d := switchover.Unit{
 			Name: unit.Name, Owns: unit.Type != v1alpha1.UnitCity, Baseline: shardsOf(unit), Store: unit.Store,
+			AdditionalStores: slices.Sorted(slices.Values(unit.AdditionalStores)),
 		}
 		for _, c := range unit.Cells {
 			d.Cells = append(d.Cells, switchover.Cell{Center: c.Center, Standby: c.Standby})

@@ -93,8 +93,10 @@ func specsOf(declared v1alpha1.Lookup) map[[2]string]any {
 	for u := range declared.Unitizations() {
 		specs[[2]string{v1alpha1.KindUnitization, u.Name}] = u.Spec
 		for _, unit := range u.Spec.Units {
-			if store, ok := declared.Store(unit.Store); ok {
-				specs[[2]string{v1alpha1.KindStore, unit.Store}] = store.Spec.HoldsPermit
+			for _, name := range unit.AllStores() {
+				if store, ok := declared.Store(name); ok {
+					specs[[2]string{v1alpha1.KindStore, name}] = store.Spec.HoldsPermit
+				}
 			}
 		}
 	}

@@ -142,6 +142,11 @@ func (s *service) unguarded() string {
 			if store, ok := s.Declared.Store(unit.Store); unit.Type.Owns() && (!ok || !store.Spec.HoldsPermit) {
 				units = append(units, unit.Name)
 			}
+			for _, name := range unit.AdditionalStores {
+				if store, ok := s.Declared.Store(name); !ok || !store.Spec.HoldsPermit {
+					units = append(units, unit.Name+" (store "+name+")")
+				}
+			}
 		}
 	}
 	if units == nil {

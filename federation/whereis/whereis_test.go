@@ -246,11 +246,15 @@ func TestUnitsNeedAStoreWithAPermitForOtherProtocols(t *testing.T) {
 		w.stores = map[string]*v1alpha1.Store{"plain": {}, "holds": {Spec: v1alpha1.StoreSpec{HoldsPermit: true}}}
 		users := &v1alpha1.Unitization{ObjectMeta: metav1.ObjectMeta{Name: "users"}, Spec: v1alpha1.UnitizationSpec{
 			Shards: 100, Services: []v1alpha1.ServiceBinding{{Name: "orders"}},
-			Units: []v1alpha1.Unit{{Name: "u1"}, {Name: "u2", Store: "holds"}, {Name: "u3", Store: "plain"}},
+			Units: []v1alpha1.Unit{
+				{Name: "u1"}, {Name: "u2", Store: "holds"}, {Name: "u3", Store: "plain"},
+				{Name: "u4", Store: "holds", AdditionalStores: []string{"plain"}},
+			},
 		}}
 		v1alpha1.DefaultUnitization(users)
 		w.units = append(w.units, users)
-		if got := fmt.Sprint(ask(t, w, "").Problems); strings.Contains(got, "give u1, u3 a Store with holdsPermit") != want {
+		got := fmt.Sprint(ask(t, w, "").Problems)
+		if strings.Contains(got, "give u1, u3, u4 (store plain) a Store with holdsPermit") != want {
 			t.Errorf("%s: got %s", protocol, got)
 		}
 	}

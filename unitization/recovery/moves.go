@@ -22,8 +22,8 @@ func scopeOf(w switchover.World, steps ...step) scope {
 	add := func(name string) {
 		in.unitizations[name] = true
 		for _, unit := range w.Unitizations[name].Units {
-			if unit.Store != "" {
-				in.stores[unit.Store] = true
+			for _, store := range unit.AllStores() {
+				in.stores[store] = true
 			}
 		}
 	}
@@ -38,12 +38,16 @@ func scopeOf(w switchover.World, steps ...step) scope {
 	for known := 0; known < len(in.stores); {
 		known = len(in.stores)
 		for name, u := range w.Unitizations {
-			if slices.ContainsFunc(u.Units, func(unit switchover.Unit) bool { return in.stores[unit.Store] }) {
+			if slices.ContainsFunc(u.Units, in.hasStoreOf) {
 				add(name)
 			}
 		}
 	}
 	return in
+}
+
+func (in scope) hasStoreOf(unit switchover.Unit) bool {
+	return slices.ContainsFunc(unit.AllStores(), func(name string) bool { return in.stores[name] })
 }
 
 func (in scope) meets(p switchover.Plan) bool {
@@ -156,7 +160,9 @@ func shown(p switchover.Plan) (shards []v1alpha1.PlannedMove, stores []v1alpha1.
 		})
 	}
 	for _, m := range p.Stores {
-		stores = append(stores, v1alpha1.PlannedStore{Store: m.Store, Primary: m.Primary, ToPrimary: m.Target})
+		stores = append(stores, v1alpha1.PlannedStore{
+			Store: m.Store, Primary: m.Primary, ToPrimary: m.Target, MayFallBehind: m.MayFallBehind,
+		})
 	}
 	return shards, stores
 }

@@ -90,10 +90,15 @@ func (d Declared) writers(inside map[string]bool) (unitizations, stores []string
 	}
 	for _, u := range d.Unitizations {
 		for _, unit := range u.Spec.Units {
-			if present[unit.Store] || slices.ContainsFunc(unit.Cells, func(c v1alpha1.Cell) bool { return inside[c.Center] }) {
+			writes := slices.ContainsFunc(unit.Cells, func(c v1alpha1.Cell) bool { return inside[c.Center] })
+			for _, name := range unit.AllStores() {
+				writes = writes || present[name]
+				delete(present, name)
+			}
+
+			if writes {
 				unitizations = append(unitizations, u.Name)
 			}
-			delete(present, unit.Store)
 		}
 	}
 	return slices.Compact(unitizations), sorted(present)

@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/internal/conditions"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/federation/survey"
 )
 
@@ -34,6 +35,15 @@ func TestEachCauseIsNamedWithItsUsersAndItsRemedy(t *testing.T) {
 			e.freeze(time.Minute, "a1")
 			e.db.Spec.Replication = v1alpha1.ReplicationAsynchronous
 		}, one + " Silent; store db Silent", "--accept-data-loss"},
+		"a second store is closed, and the first is in doubt": {func(e *estate) {
+			pay := e.db.DeepCopy()
+			pay.Name = "pay"
+			pay.Status.State = v1alpha1.StoreClosed
+
+			e.facts.Stores = append(e.facts.Stores, stores.Evidence{Store: pay})
+			e.facts.Drivers["db"] = "refused"
+			e.users.Spec.Units[0].AdditionalStores = []string{"pay"}
+		}, one + " Moving; store db PrimaryFails?; store pay Moving", "store pay: closed"},
 		"a store without a unit": {func(e *estate) {
 			e.freeze(time.Minute, "a1")
 			e.users.Spec.Units[0].Store = ""

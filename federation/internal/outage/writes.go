@@ -103,7 +103,7 @@ func (f *finder) replacement(e stores.Evidence) string {
 // used reports whether a unit has the store.
 func (f *finder) used(store string) bool {
 	for u := range f.Declared.Unitizations() {
-		if slices.ContainsFunc(u.Spec.Units, func(unit v1alpha1.Unit) bool { return unit.Store == store }) {
+		if slices.ContainsFunc(u.Spec.Units, func(unit v1alpha1.Unit) bool { return unit.HasStore(store) }) {
 			return true
 		}
 	}
@@ -192,11 +192,11 @@ func (f *finder) ofRange(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 	return causes[0]
 }
 
-// distantPrimary continues the remedy for failing calls if the unit's store has moved without it.
+// distantPrimary continues the remedy for failing calls if a store of the unit has moved without it.
 func (f *finder) distantPrimary(u *v1alpha1.Unitization, unit string, centers []string) string {
 	at := slices.IndexFunc(u.Spec.Units, func(declared v1alpha1.Unit) bool { return declared.Name == unit })
 	for s := range f.Declared.Stores() {
-		if at >= 0 && s.Name == u.Spec.Units[at].Store && !slices.Contains(centers, s.Status.Primary) {
+		if at >= 0 && u.Spec.Units[at].HasStore(s.Name) && !slices.Contains(centers, s.Status.Primary) {
 			return fmt.Sprintf("; the primary of store %s is in %s: if the instances in %s don't follow it, move the unit there",
 				s.Name, s.Status.Primary, listed(centers))
 		}
@@ -204,16 +204,21 @@ func (f *finder) distantPrimary(u *v1alpha1.Unitization, unit string, centers []
 	return ""
 }
 
-// ofUnitStore returns a copy of the outage of a unit's store.
+// ofUnitStore returns a copy of the first certain outage of a unit's stores, or else of the first possible one.
 func ofUnitStore(u *v1alpha1.Unitization, unit string, ofStores []answers.Outage) *answers.Outage {
 	at := slices.IndexFunc(u.Spec.Units, func(declared v1alpha1.Unit) bool { return declared.Name == unit })
+
+	var worst *answers.Outage
 	for _, o := range ofStores {
-		if at >= 0 && o.Name == u.Spec.Units[at].Store {
+		if at < 0 || !u.Spec.Units[at].HasStore(o.Name) {
+			continue
+		}
+		if worst == nil || worst.Unknown && !o.Unknown {
 			o.Message = "store " + o.Name + ": " + o.Message
-			return &o
+			worst = &o
 		}
 	}
-	return nil
+	return worst
 }
 
 // ofCells returns an outage if no active cell is known to have a ready instance of some service. ofStore may be nil.

@@ -85,7 +85,7 @@ func (c *checker) stageTimes() (permits, work time.Duration, missing []string) {
 		case s.Approval != nil:
 			missing = append(missing, "step "+s.Name+" waits for a person")
 		case before == nil || before.Phase != v1alpha1.StepDone || before.StartedAt == nil || before.EndedAt == nil ||
-			before.Hook != s.Hook || moves(*before) != moves(s) || !slices.Equal(before.StorePlan, s.StorePlan):
+			before.Hook != s.Hook || moves(*before) != moves(s) || !samePrimaries(before.StorePlan, s.StorePlan):
 			missing = append(missing, "step "+s.Name+" is not measured")
 		default:
 			took = before.EndedAt.Sub(before.StartedAt.Time)
@@ -122,4 +122,11 @@ func within(e answers.Expectation) string {
 		return ""
 	}
 	return fmt.Sprintf("the expected %s are within the objective of %s", *e.Expected, *e.Objective)
+}
+
+// samePrimaries reports whether two plans move the same primaries. It ignores the risks that only a Disaster has.
+func samePrimaries(a, b []v1alpha1.PlannedStore) bool {
+	return slices.EqualFunc(a, b, func(a, b v1alpha1.PlannedStore) bool {
+		return a.Store == b.Store && a.Primary == b.Primary && a.ToPrimary == b.ToPrimary
+	})
 }

@@ -12,7 +12,7 @@ import (
 // Kubernetes' default period of 10 s.
 const RecoveryTime = 20 * time.Second
 
-// storeFailure is the last time at which the store of a unit was closed, dead or unknown, or opened at another primary.
+// storeFailure is the last time at which a store of a unit was closed, dead or unknown, or opened at another primary.
 type storeFailure struct {
 	store string
 	at    time.Time
@@ -36,25 +36,35 @@ func (c *Cells) noteStores(before Cells, declared v1alpha1.Lookup, failing []str
 
 	for u := range declared.Unitizations() {
 		for _, unit := range u.Spec.Units {
-			store, ok := declared.Store(unit.Store)
-			if !ok {
-				continue
-			}
-
-			open := store.Status.State == v1alpha1.StoreOpen
-			was := before.primaries[store.Name]
-			c.primaries[store.Name] = was
-			if open {
-				c.primaries[store.Name] = store.Status.Primary
-			}
-
-			moved := was != "" && was != c.primaries[store.Name]
-			if !open || moved || slices.Contains(failing, store.Name) {
-				c.failures[unit.Name] = storeFailure{store: store.Name, at: c.at, moved: moved}
-			} else if last := before.failures[unit.Name]; c.at.Sub(last.at) < RecoveryTime {
+			if last := before.failures[unit.Name]; unit.HasStore(last.store) && c.at.Sub(last.at) < RecoveryTime {
 				c.failures[unit.Name] = last
 			}
+
+			for _, name := range unit.AllStores() {
+				if store, ok := declared.Store(name); ok {
+					c.noteStore(unit.Name, store, before.primaries[name], slices.Contains(failing, name))
+				}
+			}
 		}
+	}
+}
+
+// noteStore records the primary of one store of a unit, and its failure if it has one. was is its previous primary.
+func (c *Cells) noteStore(unit string, store *v1alpha1.Store, was string, failing bool) {
+	open := store.Status.State == v1alpha1.StoreOpen
+	c.primaries[store.Name] = was
+	if open {
+		c.primaries[store.Name] = store.Status.Primary
+	}
+
+	// A move is seen only once, so the failure of another store must not hide it.
+	if noted := c.failures[unit]; noted.moved && noted.at.Equal(c.at) && noted.store != store.Name {
+		return
+	}
+
+	moved := was != "" && was != c.primaries[store.Name]
+	if !open || moved || failing {
+		c.failures[unit] = storeFailure{store: store.Name, at: c.at, moved: moved}
 	}
 }
 

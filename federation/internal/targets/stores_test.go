@@ -30,6 +30,28 @@ func (u unitWithStore) Store(name string) (*v1alpha1.Store, bool) {
 	return store, true
 }
 
+// unitWithTwoStores adds the store pay.
+type unitWithTwoStores struct{ unitWithStore }
+
+func (u unitWithTwoStores) Unitizations() iter.Seq[*v1alpha1.Unitization] {
+	all := slices.Collect(u.unitWithStore.Unitizations())
+	all[0].Spec.Units[0].AdditionalStores = []string{"pay"}
+	return slices.Values(all)
+}
+
+func TestAHealthyStoreDoesNotHideTheFailureOfAnother(t *testing.T) {
+	var cells Cells
+	for i, failing := range []string{"pay", "db", "pay"} {
+		before := cells
+		cells = Cells{at: time.Unix(int64(i), 0)}
+		cells.noteStores(before, unitWithTwoStores{unitWithStore{state: v1alpha1.StoreOpen}}, []string{failing})
+
+		if got := cells.failures["u"].store; got != failing {
+			t.Errorf("got the failure of %q, want %q", got, failing)
+		}
+	}
+}
+
 func TestInstancesAreJudgedOnlyWhileTheirStoreWorks(t *testing.T) {
 	type seen struct {
 		second                int64

@@ -26,8 +26,8 @@ type mapCell struct {
 	word string
 	// shards is empty unless the cell is active.
 	shards []v1alpha1.ShardRange
-	// primary says that the unit's store has its primary here.
-	primary bool
+	// primaries names the unit's stores that have their primary here.
+	primaries []string
 	// west and east say that an arrow crosses that side. arrives is "from-west" or "from-east" if an arrow ends here.
 	west, east bool
 	arrives    string
@@ -79,9 +79,11 @@ func (e *estate) lane(m *estateMap, u *v1alpha1.Unitization, unit v1alpha1.Unit,
 			}
 		}
 	}
-	if i, ok := findNamed(e.stores, unit.Store); ok {
-		if at, ok := m.column[e.stores[i].Status.Primary]; ok {
-			lane.cells[at].primary = true
+	for _, name := range unit.AllStores() {
+		if i, ok := findNamed(e.stores, name); ok {
+			if at, ok := m.column[e.stores[i].Status.Primary]; ok {
+				lane.cells[at].primaries = append(lane.cells[at].primaries, name)
+			}
 		}
 	}
 	for _, r := range u.Status.Ranges {

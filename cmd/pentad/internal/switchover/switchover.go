@@ -133,6 +133,11 @@ func WritePlan(out io.Writer, s *v1alpha1.Switchover) {
 	if s.Spec.AcceptDataLoss {
 		fmt.Fprintln(out, "  DATA LOSS is accepted: stores lose the acknowledged writes that were not copied yet")
 	}
+	for _, m := range s.Status.StorePlan {
+		if m.MayFallBehind {
+			fmt.Fprintf(out, "  store %s may be left at an EARLIER MOMENT than the other stores of its unit\n", m.Store)
+		}
+	}
 	for _, store := range s.Spec.WithoutStandby {
 		fmt.Fprintf(out, "  store %s opens WITHOUT A STANDBY: until one has caught up, only its primary has the writes that it acknowledges\n", store)
 	}

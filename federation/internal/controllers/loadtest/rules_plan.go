@@ -49,20 +49,36 @@ func makePlan(lookup v1alpha1.Lookup, spec *v1alpha1.LoadTestSpec) plan {
 	return p
 }
 
-// checkShadows returns the shadow of each unit, and warns of missing ones.
+// checkShadows returns the shadows of each unit, and warns of missing ones.
 func (p *plan) checkShadows(lookup v1alpha1.Lookup, u *v1alpha1.Unitization) map[string]*v1alpha1.StoreShadow {
 	shadows := map[string]*v1alpha1.StoreShadow{}
 	var without []string
+	needs := "a Store with spec.shadow"
+
 	for _, unit := range u.Spec.Units {
-		if store, ok := lookup.Store(unit.Store); ok && store.Spec.Shadow != nil {
-			shadows[unit.Name] = store.Spec.Shadow
-		} else if unit.Type != v1alpha1.UnitCity {
+		complete := unit.Store != ""
+		for _, name := range unit.AllStores() {
+			switch store, ok := lookup.Store(name); {
+			case !ok || store.Spec.Shadow == nil:
+				complete = false
+			case name == unit.Store:
+				shadows[unit.Name] = store.Spec.Shadow
+			default:
+				shadows[unit.Name+"/"+name] = store.Spec.Shadow
+			}
+		}
+
+		if !complete && unit.Type != v1alpha1.UnitCity {
+			if len(unit.AdditionalStores) > 0 {
+				needs = "spec.shadow in all its Stores"
+			}
 			without = append(without, unit.Name)
 		}
 	}
 	if len(without) > 0 && u.Spec.Guard {
-		p.warnings = append(p.warnings, fmt.Sprintf("guards refuse marked writes in %d of the units of %s, such as %s: each needs a Store with spec.shadow",
-			len(without), u.Name, without[0]))
+		p.warnings = append(p.warnings, fmt.Sprintf(
+			"guards refuse marked writes in %d of the units of %s, such as %s: each needs %s",
+			len(without), u.Name, without[0], needs))
 	}
 	return shadows
 }

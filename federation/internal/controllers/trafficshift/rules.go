@@ -1,6 +1,7 @@
 package trafficshift
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -73,10 +74,32 @@ func Plan(v contract.View, moves []v1alpha1.Move) ([]v1alpha1.PlannedMove, field
 
 // SwitchoverSpec returns the spec of the switchover for the moves of a shift. Each store keeps its present primary.
 func SwitchoverSpec(v contract.View, moves []v1alpha1.Move) v1alpha1.SwitchoverSpec {
+	return specWithPrimaries(v, moves, nil)
+}
+
+// specWithPrimaries is like SwitchoverSpec, but moves the primaries that targets names by store.
+func specWithPrimaries(v contract.View, moves []v1alpha1.Move, targets map[string]string) v1alpha1.SwitchoverSpec {
 	spec := v1alpha1.SwitchoverSpec{Mode: v1alpha1.SwitchoverPlanned, Moves: slices.Clone(moves)}
+
 	for i, move := range moves {
-		if store := v.Ownership().Stores[storeOf(v.Lookup(), move)]; store != nil {
-			spec.Moves[i].ToPrimary = store.Primary
+		names := storesOf(v.Lookup(), move)
+		for _, name := range names {
+			store := v.Ownership().Stores[name]
+			if store == nil {
+				continue
+			}
+
+			target := v1alpha1.StoreTarget{Store: name, ToPrimary: cmp.Or(targets[name], store.Primary)}
+			if len(names) == 1 {
+				spec.Moves[i].ToPrimary = target.ToPrimary
+				continue
+			}
+
+			// Several stores may have their primaries in different centers, which toPrimary can't express.
+			spec.Moves[i].ToPrimary = ""
+			if !slices.Contains(spec.Stores, target) {
+				spec.Stores = append(spec.Stores, target)
+			}
 		}
 	}
 	return spec

@@ -12,37 +12,47 @@ import (
 	"pentad.dev/pentad/federation/internal/contract"
 )
 
-// storeOf returns the name of the store of a move's unit, or an empty string.
-func storeOf(declared v1alpha1.Lookup, move v1alpha1.Move) string {
+// storesOf returns the names of the stores of a move's unit.
+func storesOf(declared v1alpha1.Lookup, move v1alpha1.Move) []string {
 	if units, ok := declared.Unitization(move.Unitization); ok {
 		for _, unit := range units.Spec.Units {
 			if unit.Name == move.Unit {
-				return unit.Store
+				return unit.AllStores()
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 // planStores returns the primaries that move with the shards of a plan, sorted by store, or what is wrong with the moves.
 func planStores(v contract.View, moves []v1alpha1.Move, shards []v1alpha1.PlannedMove) (plan []v1alpha1.PlannedStore, errs field.ErrorList) {
 	targets := map[string]string{}
 	for i, move := range moves {
-		store, ok := v.Lookup().Store(storeOf(v.Lookup(), move))
-		if !ok || move.ToPrimary == "" || targets[store.Name] == move.ToPrimary {
-			continue
-		}
-		why := unfit(v.Lookup(), store, move.ToPrimary)
-		switch {
-		case targets[store.Name] != "":
-			why = fmt.Sprintf("an earlier move takes the primary of store %s to %s: name one center", store.Name, targets[store.Name])
-		case !slices.ContainsFunc(shards, func(m v1alpha1.PlannedMove) bool { return m.Unitization == move.Unitization && m.Unit == move.Unit }):
-			why = "a primary moves only together with shards, and these are in toCenters already: use `pentad store move`"
-		}
-		if targets[store.Name] = move.ToPrimary; why != "" {
-			errs = append(errs, field.Invalid(field.NewPath("spec", "moves").Index(i).Child("toPrimary"), move.ToPrimary, why))
-		} else if store.Status.Primary != move.ToPrimary {
-			plan = append(plan, v1alpha1.PlannedStore{Store: store.Name, Primary: store.Status.Primary, ToPrimary: move.ToPrimary})
+		path, to := field.NewPath("spec", "moves").Index(i).Child("toPrimary"), move.ToPrimary
+		ofMove := func(m v1alpha1.PlannedMove) bool { return m.Unitization == move.Unitization && m.Unit == move.Unit }
+
+		for _, name := range storesOf(v.Lookup(), move) {
+			store, ok := v.Lookup().Store(name)
+			if !ok || to == "" || targets[name] == to {
+				continue
+			}
+
+			why := unfit(v.Lookup(), store, to)
+			switch {
+			case targets[name] != "":
+				why = fmt.Sprintf("an earlier move takes the primary of store %s to %s: name one center",
+					name, targets[name])
+			case !slices.ContainsFunc(shards, ofMove):
+				why = "a primary moves only together with shards, and these are in toCenters already: " +
+					"use `pentad store move`"
+			}
+
+			targets[name] = to
+			if why != "" {
+				errs = append(errs, field.Invalid(path, to, why))
+			} else if store.Status.Primary != to {
+				plan = append(plan, v1alpha1.PlannedStore{Store: name, Primary: store.Status.Primary, ToPrimary: to})
+			}
 		}
 	}
 	slices.SortFunc(plan, func(a, b v1alpha1.PlannedStore) int { return cmp.Compare(a.Store, b.Store) })

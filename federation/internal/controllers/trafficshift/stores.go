@@ -34,15 +34,11 @@ func (s *sampler) stores(view contract.View, o *v1alpha1.TrafficShift) map[strin
 
 // nextSwitchover returns the spec of a shift's next switchover.
 func nextSwitchover(v contract.View, o *v1alpha1.TrafficShift) v1alpha1.SwitchoverSpec {
-	spec := SwitchoverSpec(v, nextMoves(o))
+	targets := map[string]string{}
 	for _, p := range shift.Primaries(o, v.Ownership()) {
-		for i, move := range spec.Moves {
-			if storeOf(v.Lookup(), move) == p.Store {
-				spec.Moves[i].ToPrimary = p.ToPrimary
-			}
-		}
+		targets[p.Store] = p.ToPrimary
 	}
-	return spec
+	return specWithPrimaries(v, nextMoves(o), targets)
 }
 
 // nextPlan returns the shards that a shift's next switchover would move, or why it would be refused.
