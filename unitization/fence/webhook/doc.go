@@ -15,6 +15,9 @@
 // is not canonical makes an answer invalid (fence.ErrGarbage) and a request bad (400). Redirects are not followed: an order goes
 // only to the declared member.
 //
+// A member may report its time without writes and its lost writes: see Measurer. The agent asks for them in a separate
+// call of Status with the header "Pentad-Measure: 1". Only the answer to that call may have the field "moves".
+//
 // Before a member acts on a token, it must store the highest token that it has received durably, within its own replicated data. It
 // must answer lower ones with 409. Otherwise it is not fenced (rule 15 of ownership).
 package webhook

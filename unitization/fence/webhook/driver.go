@@ -105,15 +105,31 @@ func (d *Driver) Status(ctx context.Context, r fence.Request) (fence.State, erro
 func (d *Driver) Close() { d.client.CloseIdleConnections() }
 
 func (d *Driver) call(ctx context.Context, a fence.Action, r fence.Request) (fence.State, error) {
-	body, err := json.Marshal(requestOf(a, r))
+	got, err := d.post(ctx, requestOf(a, r), false)
 	if err != nil {
 		return fence.State{}, err
+	}
+
+	state, err := got.state()
+	if err != nil {
+		return fence.State{}, fmt.Errorf("%w: %w", fence.ErrGarbage, err)
+	}
+	return state, nil
+}
+
+func (d *Driver) post(ctx context.Context, asked request, withMoves bool) (answer, error) {
+	body, err := json.Marshal(asked)
+	if err != nil {
+		return answer{}, err
 	}
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, d.url, bytes.NewReader(body))
 	if err != nil {
-		return fence.State{}, err
+		return answer{}, err
 	}
 	post.Header.Set("Content-Type", "application/json")
+	if withMoves {
+		post.Header.Set(measureHeader, "1")
+	}
 	if d.authorization != "" {
 		post.Header.Set("Authorization", d.authorization)
 	}
@@ -121,33 +137,29 @@ func (d *Driver) call(ctx context.Context, a fence.Action, r fence.Request) (fen
 	response, err := d.client.Do(post)
 	// This operation is the only mark that crypto/tls puts on the peer's alerts.
 	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "remote error" {
-		return fence.State{}, fmt.Errorf("%w: %w", ErrCallerRefused, failure)
+		return answer{}, fmt.Errorf("%w: %w", ErrCallerRefused, failure)
 	}
 	if err != nil {
-		return fence.State{}, inTime(ctx, err)
+		return answer{}, inTime(ctx, err)
 	}
 	defer response.Body.Close()
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fence.State{}, fmt.Errorf("%w: %s: %s", ErrCallerRefused, response.Status, d.said(response))
+		return answer{}, fmt.Errorf("%w: %s: %s", ErrCallerRefused, response.Status, d.said(response))
 	case http.StatusConflict:
-		return fence.State{}, fmt.Errorf("%w: %s", fence.ErrLowerToken, d.said(response))
+		return answer{}, fmt.Errorf("%w: %s", fence.ErrLowerToken, d.said(response))
 	default:
-		return fence.State{}, inTime(ctx, fmt.Errorf("%s: %s", response.Status, d.said(response)))
+		return answer{}, inTime(ctx, fmt.Errorf("%s: %s", response.Status, d.said(response)))
 	}
 	var got answer
 	if err := decode(response.Body, &got); err != nil {
 		if ctx.Err() != nil {
-			return fence.State{}, inTime(ctx, err)
+			return answer{}, inTime(ctx, err)
 		}
-		return fence.State{}, fmt.Errorf("%w: %w", fence.ErrGarbage, err)
+		return answer{}, fmt.Errorf("%w: %w", fence.ErrGarbage, err)
 	}
-	state, err := got.state()
-	if err != nil {
-		return fence.State{}, fmt.Errorf("%w: %w", fence.ErrGarbage, err)
-	}
-	return state, nil
+	return got, nil
 }
 
 // inTime wraps err in fence.ErrTimeout if a timeout caused it.

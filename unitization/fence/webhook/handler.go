@@ -9,7 +9,7 @@ import (
 )
 
 // NewHandler serves a member: it turns requests into calls of the driver. Their context ends when the caller gives up.
-// It serves every caller: on a network, use NewAuthenticatedHandler.
+// It serves every caller: on a network, use NewAuthenticatedHandler. The member may also be a Measurer.
 func NewHandler(member fence.Driver) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {
@@ -27,14 +27,22 @@ func NewHandler(member fence.Driver) http.Handler {
 			refuse(w, http.StatusBadRequest, err)
 			return
 		}
+
 		state, err := fence.Call(r.Context(), member, action, request)
+		body := answerOf(state)
+
+		wantsMoves := action == fence.Status && r.Header.Get(measureHeader) == "1"
+		if measurer, ok := member.(Measurer); ok && wantsMoves && err == nil {
+			body.Moves, err = measure(r.Context(), measurer, request)
+		}
+
 		switch {
 		case errors.Is(err, fence.ErrLowerToken):
 			refuse(w, http.StatusConflict, err)
 		case err != nil:
 			refuse(w, http.StatusServiceUnavailable, err)
 		default:
-			write(w, http.StatusOK, answerOf(state))
+			write(w, http.StatusOK, body)
 		}
 	})
 }

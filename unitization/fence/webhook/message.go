@@ -31,6 +31,8 @@ type answer struct {
 	Position *position `json:"position"`
 	State    string    `json:"state"`
 	Primary  *bool     `json:"primary"`
+	// Moves is decoded only by Driver.Measure, so that a bad measurement can't fail an order.
+	Moves json.RawMessage `json:"moves,omitempty"`
 }
 
 type position struct {
