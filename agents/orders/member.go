@@ -96,6 +96,16 @@ func (o *Orders) begin(ctx context.Context, store string, spec v1alpha1.StoreMem
 		write := func(report []byte) error { return o.cfg.ReportWebhook(store, report) }
 		m.over.Go(func() { m.webhook.Watch(ctx, write) })
 	}
+	if m.webhook != nil && o.cfg.ReportFindings != nil {
+		measured := &measurements{
+			store:   store,
+			member:  spec.Center,
+			webhook: m.webhook,
+			report:  o.cfg.ReportFindings,
+			log:     m.log,
+		}
+		m.over.Go(func() { measured.run(ctx) })
+	}
 	return m, nil
 }
 

@@ -28,7 +28,7 @@ type Config struct {
 	// Report writes the report of a member under the name of its Store. Nil deletes the report. If Report fails, it is soon called
 	// again.
 	Report func(store string, report *modelpb.StoreReport) error
-	// ReportFindings does the same with the findings of a member's keeper.
+	// ReportFindings does the same with the findings of a member's keeper, or the measurements of its webhook.
 	ReportFindings func(store string, findings *modelpb.StoreFindings) error
 	// Grants reports whether the member of a Store holds a permit from this agent. With nil, no webhook is known to hold one.
 	Grants func(store string) bool
@@ -165,7 +165,7 @@ func (o *Orders) update(ctx context.Context, store string, at feed.Position) {
 	if running != nil && (wanted == nil || !running.drives(*wanted)) {
 		running.end()
 		delete(o.members, store)
-		if running.keeper != nil {
+		if running.driver == nil && o.cfg.ReportFindings != nil {
 			if err := o.cfg.ReportFindings(store, nil); err != nil {
 				o.cfg.Log.Warn("can't delete the findings of a store's member", "store", store, "error", err)
 			}

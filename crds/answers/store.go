@@ -160,6 +160,8 @@ type StoreMove struct {
 	Estimate *StoreLag `json:"estimate,omitempty"`
 	// OtherLosses are writes that members removed when they followed this switchover, but that no known switchover lost.
 	OtherLosses []StoreLoss `json:"otherLosses,omitempty"`
+	// By is Webhook if the store's own webhooks have reported the figures. It is empty for keepers.
+	By string `json:"by,omitempty"`
 }
 
 // StoreLag is the age of the oldest write that a member lacks, and the size of all writes that it lacks.

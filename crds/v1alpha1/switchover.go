@@ -216,7 +216,7 @@ type SwitchoverStatus struct {
 	// old side is back.
 	// +optional
 	EstimatedDataLoss string `json:"estimatedDataLoss,omitempty"`
-	// measured says for each store with keepers how long it took no writes, and what it lost, according to the database's own log.
+	// measured says for each store how long it took no writes, and what it lost, according to its keepers or webhooks.
 	// +optional
 	// +listType=map
 	// +listMapKey=store
@@ -253,7 +253,13 @@ type MeasuredStore struct {
 	// estimate stands in for lost after a Disaster with an Asynchronous store, until the old primary is back.
 	// +optional
 	Estimate *LossEstimate `json:"estimate,omitempty"`
+	// by is Webhook if the store's own webhooks have reported the figures. It is empty if keepers have measured them.
+	// +optional
+	By string `json:"by,omitempty"`
 }
+
+// MeasuredByWebhook is the value of MeasuredStore.By for a store with the driver webhook.
+const MeasuredByWebhook = "Webhook"
 
 // LossEstimate is the last lag that the target reported before a Disaster. Writes after that report may be lost too.
 type LossEstimate struct {

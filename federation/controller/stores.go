@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
+	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -51,7 +52,7 @@ func precheckObservations(all []stores.Evidence) (observed []observation) {
 // measurements returns the entries of status.measured that are missing or outdated.
 func measurements(all []stores.Evidence, level uint32) (due []*intentpb.Measurement) {
 	for _, e := range all {
-		if !e.Store.Spec.HasKeepers() {
+		if !e.Store.Spec.HasKeepers() && level < model.WebhookFindingsLevel {
 			continue
 		}
 		for _, move := range e.Moves {
@@ -89,7 +90,7 @@ func resyncs(state switchover.State, all []stores.Evidence) (proposals []proposa
 
 // measureProposal returns the proposal that writes measurements.
 func measureProposal(due []*intentpb.Measurement) proposal {
-	why := "the keepers of store " + due[0].GetStore() + " have measured it"
+	why := "the members of store " + due[0].GetStore() + " have measured it"
 	if len(due) > 1 {
 		why += fmt.Sprintf(", and there are %d more measurements", len(due)-1)
 	}

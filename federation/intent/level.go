@@ -56,6 +56,9 @@ func levelOf(command *intentpb.Command) uint32 {
 	case *intentpb.Command_Act:
 		return max(contract.Level, v1alpha1.LevelOfKind(o.Act.GetKind()))
 	case *intentpb.Command_SetMeasured:
+		if slices.ContainsFunc(o.SetMeasured.GetMeasurements(), (*intentpb.Measurement).GetByWebhook) {
+			return model.WebhookFindingsLevel
+		}
 		for _, m := range o.SetMeasured.GetMeasurements() {
 			if m.GetLost().GetSpanUs() != 0 {
 				return v1alpha1.RecoveriesLevel

@@ -28,6 +28,7 @@ const (
 // without writes, and whole milliseconds of the lag.
 func Measurement(s *v1alpha1.Switchover, m v1alpha1.MeasuredStore) *intentpb.Measurement {
 	out := &intentpb.Measurement{Switchover: s.Name, Uid: string(s.UID), Store: m.Store}
+	out.ByWebhook = m.By == v1alpha1.MeasuredByWebhook
 	if m.WithoutWrites != nil {
 		us := m.WithoutWrites.Microseconds()
 		out.WithoutWritesUs = &us
@@ -44,6 +45,9 @@ func Measurement(s *v1alpha1.Switchover, m v1alpha1.MeasuredStore) *intentpb.Mea
 // measuredStore is the inverse of Measurement.
 func measuredStore(m *intentpb.Measurement) v1alpha1.MeasuredStore {
 	out := v1alpha1.MeasuredStore{Store: m.GetStore()}
+	if m.GetByWebhook() {
+		out.By = v1alpha1.MeasuredByWebhook
+	}
 	if m.WithoutWritesUs != nil {
 		out.WithoutWrites = &metav1.Duration{Duration: time.Duration(m.GetWithoutWritesUs()) * time.Microsecond}
 	}

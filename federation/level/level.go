@@ -57,6 +57,7 @@
 //   - Application.status.clusters[].provisional, also in the record Assignment: agents delete data only for a good release.
 //   - Unitization.spec: units[].additionalStores, and storePlan[].mayFallBehind in the plans that move such units.
 //   - The record StoreWebhookReport: who may call the webhook of a store.
+//   - The record StoreFindings for members with webhooks, and Switchover.status.measured[].by.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
 //   - A Disaster needs no acceptDataLoss for an asynchronous store that keeps its primary.
 //   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.

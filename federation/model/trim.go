@@ -13,6 +13,9 @@ import (
 // origins, states of sources, and the agent that writes them. Builds that do not know them ignore them, and would take a port over UDP for one over TCP.
 const DetailsLevel = 4
 
+// WebhookFindingsLevel is the level of the estate from which webhooks' measurements are in feeds and in the log.
+const WebhookFindingsLevel = 6
+
 // Trim returns the Value of a cluster's record without what is above a level of the estate. It is nil if nothing is left to say,
 // as of a service whose ports are all over UDP. The record must be valid.
 //
@@ -33,6 +36,9 @@ func Trim(level uint32, kind string, value []byte) ([]byte, error) {
 		if value, err = trimKubernetes(kind, value); err != nil {
 			return nil, err
 		}
+	}
+	if level >= DetailsLevel && level < WebhookFindingsLevel && kind == KindStoreFindings && value != nil {
+		return trim(kind, value, func(f *modelpb.StoreFindings) bool { return !f.GetWebhook() })
 	}
 	if level >= DetailsLevel || value == nil {
 		return value, nil

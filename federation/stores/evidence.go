@@ -46,6 +46,8 @@ type Member struct {
 	// Findings is the last record from the member's cluster, or nil. Age is the time since the server received it.
 	Findings *modelpb.StoreFindings
 	Age      time.Duration
+	// WebhookMoves is what the member's webhook has measured. Such a member has no Findings.
+	WebhookMoves []*modelpb.StoreMove
 	// Heard says that the server has heard the cluster's agent since its own start. Silence is the time since then.
 	Heard   bool
 	Silence time.Duration

@@ -19,7 +19,7 @@ const notCompared = "its keeper or agent is of an earlier release, which reports
 func (e Evidence) loss(m Move, known *answers.StoreLoss) *answers.StoreLoss {
 	var worst *answers.StoreLoss
 	var token uint64
-	for _, reported := range e.member(m.Primary).Findings.GetMoves() {
+	for _, reported := range e.member(m.Primary).moves() {
 		if cause, ok := e.cause(m.Primary, reported); ok && cause.UID == m.UID {
 			l := lossOf(m.Primary, reported.GetLoss())
 			if isNothing(l) && !reported.GetLoss().GetCompared() {
@@ -48,7 +48,7 @@ func (e Evidence) loss(m Move, known *answers.StoreLoss) *answers.StoreLoss {
 // this switchover that no other one explains. A primary can have less than its standby, for example after a power cut.
 func (e Evidence) lostElsewhere(m Move, token uint64) string {
 	for _, member := range e.Members {
-		for _, reported := range member.Findings.GetMoves() {
+		for _, reported := range member.moves() {
 			l := reported.GetLoss()
 			if member.Center == m.Primary || isNothing(lossOf(member.Center, l)) {
 				continue

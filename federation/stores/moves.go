@@ -25,6 +25,7 @@ func Moves(e Evidence) []answers.StoreMove {
 		all = append(all, Measure(e, m))
 	}
 	all = append(all, deletedMoves(e)...)
+	all = slices.DeleteFunc(all, func(m answers.StoreMove) bool { return !e.Shown(m) })
 	slices.SortStableFunc(all, func(a, b answers.StoreMove) int { return a.Time.Compare(b.Time) })
 	slices.Reverse(all)
 	return all[:min(len(all), model.MaxStoreMoves)]
@@ -45,13 +46,14 @@ func Measure(e Evidence, m Move) answers.StoreMove {
 		opened = m.Primary
 	}
 	for _, member := range e.Members {
-		for _, reported := range member.Findings.GetMoves() {
+		for _, reported := range member.moves() {
 			if reported.GetSwitchoverUid() == string(m.UID) {
 				e.add(&out, member.Center, reported, member.Center == opened)
 			}
 		}
 	}
 	out.Loss = e.loss(m, out.Loss)
+	out.By = e.measuredBy(out)
 	e.estimate(&out, m)
 	return out
 }
@@ -60,7 +62,7 @@ func Measure(e Evidence, m Move) answers.StoreMove {
 func deletedMoves(e Evidence) (all []answers.StoreMove) {
 	index := map[string]int{}
 	for _, member := range e.Members {
-		for _, reported := range member.Findings.GetMoves() {
+		for _, reported := range member.moves() {
 			uid, ended := reported.GetSwitchoverUid(), fromUnixMicro(1000*reported.GetEndedUnixMs())
 			if _, known := e.move(uid); known {
 				continue
@@ -71,12 +73,14 @@ func deletedMoves(e Evidence) (all []answers.StoreMove) {
 			i, ok := index[uid]
 			if !ok {
 				i, index[uid] = len(all), len(all)
-				all = append(all, answers.StoreMove{Store: e.Store.Name, Switchover: printable(reported.GetSwitchover()), Time: ended})
+				name := cmp.Or(reported.GetSwitchover(), uid, "unknown") // webhooks know no names
+				all = append(all, answers.StoreMove{Store: e.Store.Name, Switchover: printable(name), Time: ended})
 			}
 			if ended.Before(all[i].Time) {
 				all[i].Time = ended
 			}
 			e.add(&all[i], member.Center, reported, true)
+			all[i].By = e.measuredBy(all[i])
 		}
 	}
 	return all
@@ -165,7 +169,7 @@ func (e Evidence) estimate(out *answers.StoreMove, m Move) {
 // Measured returns the entry of status.measured for a move.
 func Measured(m answers.StoreMove) v1alpha1.MeasuredStore {
 	signed := func(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
-	out := v1alpha1.MeasuredStore{Store: m.Store}
+	out := v1alpha1.MeasuredStore{Store: m.Store, By: m.By}
 	if m.WithoutWrites != nil {
 		out.WithoutWrites = &metav1.Duration{Duration: *m.WithoutWrites}
 	}

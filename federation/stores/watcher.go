@@ -91,7 +91,7 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 			m := &e.Members[i]
 			m.StoreMember = spec
 			log, ok := feeds.Get(model.ReportsFeed(spec.Cluster))
-			if !ok || !s.Spec.HasKeepers() {
+			if !ok {
 				continue
 			}
 			key := memberKey{s.UID, spec.Center, spec.Cluster}
@@ -99,7 +99,12 @@ func (w *Watcher) observe(declared v1alpha1.Lookup, feeds *feed.Set, now time.Ti
 			if memory == nil {
 				memory = &watched{}
 			}
-			kept[key], memories[spec.Center] = memory, memory
+			kept[key] = memory
+			if !s.Spec.HasKeepers() {
+				m.WebhookMoves = memory.readWebhook(log, s.Name, spec.Center)
+				continue
+			}
+			memories[spec.Center] = memory
 			if s.Status.WithoutStandby && !memory.alone && spec.Center == s.Status.Primary {
 				memory.standbyLags = nil // they are from before the primary acknowledged writes alone
 			}
@@ -145,7 +150,7 @@ func (m *watched) read(log *feed.Log, store, center string, now time.Time) bool 
 	}
 	m.position, m.hash = record.At, record.Hash
 	findings, err := model.DecodeStoreFindings(record.Key, record.Value)
-	if err != nil || findings.GetMember() != center {
+	if err != nil || findings.GetMember() != center || findings.GetWebhook() {
 		return false
 	}
 	m.contact.note(findings, m.findings, now)

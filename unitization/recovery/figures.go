@@ -63,19 +63,32 @@ func reached(c *v1alpha1.SwitchoverRecord, phases ...v1alpha1.SwitchoverPhase) t
 type tally struct {
 	longest time.Duration
 	missing []string
-	// unmeasured names the stores for which no keeper has reported.
+	// unmeasured names the stores for which no keeper or webhook has reported.
 	unmeasured []string
+	// byWebhook names the stores whose own webhooks have reported.
+	byWebhook []string
 }
 
 func (t *tally) add(d time.Duration) { t.longest = max(t.longest, d) }
 
 func (t *tally) lacks(what string) { t.missing = append(t.missing, what) }
 
+// noteSource remembers who has measured a store.
+func (t *tally) noteSource(m v1alpha1.MeasuredStore) {
+	if m.By == v1alpha1.MeasuredByWebhook && !slices.Contains(t.byWebhook, m.Store) {
+		t.byWebhook = append(t.byWebhook, m.Store)
+	}
+}
+
 // figure judges the tally. A part of the measurements can miss an objective, but only all of them can meet it.
 func (t *tally) figure(objective *metav1.Duration, basis string) v1alpha1.Figure {
+	if len(t.byWebhook) > 0 {
+		basis = shift.Shorten(basis + "; measured by the webhooks of " + few(t.byWebhook))
+	}
+
 	f := v1alpha1.Figure{Value: &metav1.Duration{Duration: t.longest}, Verdict: v1alpha1.VerdictMet, Message: basis}
 	if len(t.unmeasured) > 0 {
-		t.lacks("no keeper has measured these stores: " + few(t.unmeasured))
+		t.lacks("no keeper or webhook has measured these stores: " + few(t.unmeasured))
 	}
 	if len(t.missing) > 0 {
 		f = v1alpha1.Figure{Verdict: v1alpha1.VerdictUnknown, Message: shift.Shorten(few(t.missing))}
@@ -167,7 +180,7 @@ func (t *tally) addLosses(lookup v1alpha1.Lookup, c *v1alpha1.SwitchoverRecord) 
 		case p.Primary == p.ToPrimary || c.Phase == v1alpha1.PhaseAborted:
 		case lost == nil && m.Estimate != nil:
 			t.lacks("the loss of store " + p.Store + " is only estimated at " + m.Estimate.Lag.Duration.String() + " until its old primary is back")
-		case lost == nil && c.WaitedOut && declared && store.Spec.HasKeepers():
+		case lost == nil && c.WaitedOut && (m.By != "" || declared && store.Spec.HasKeepers()):
 			t.lacks("the loss of store " + p.Store + " can't be counted before its old primary " + p.Primary + " is back")
 		case lost == nil:
 			t.unmeasured = append(t.unmeasured, p.Store)
@@ -176,6 +189,7 @@ func (t *tally) addLosses(lookup v1alpha1.Lookup, c *v1alpha1.SwitchoverRecord) 
 			t.lacks("store " + p.Store + ": " + cmp.Or(lost.Uncounted, "the times of its lost writes are unknown"))
 		default:
 			t.add(lost.Span.Duration)
+			t.noteSource(m)
 		}
 	}
 }
@@ -188,6 +202,7 @@ func (t *tally) addPauses(c *v1alpha1.SwitchoverRecord) {
 	for _, p := range c.StorePlan {
 		if m := measured(c, p.Store); m.WithoutWrites != nil {
 			t.add(m.WithoutWrites.Duration)
+			t.noteSource(m)
 		} else if !reached(c, v1alpha1.PhaseFencing).IsZero() {
 			t.unmeasured = append(t.unmeasured, p.Store)
 		}

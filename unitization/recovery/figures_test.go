@@ -81,8 +81,18 @@ func TestEntriesCountForTheRTOButNeverHoldARun(t *testing.T) {
 
 func TestAnIncompleteFigureSaysWhatWasMeasured(t *testing.T) {
 	got := measuredWorld(t, planned, v1alpha1.MeasuredStore{}).settle("run").Figures.RTO
-	if want := "the measured part is 3s, but no keeper has measured these stores: db"; got.Message != want || got.Value != nil {
+	if want := "the measured part is 3s, but no keeper or webhook has measured these stores: db"; got.Message != want || got.Value != nil {
 		t.Errorf("got %+v, want no value and %q", got, want)
+	}
+}
+
+func TestAFigureNamesTheWebhooksThatMeasuredIt(t *testing.T) {
+	m := v1alpha1.MeasuredStore{Store: "db", Lost: &v1alpha1.LostWrites{}, By: v1alpha1.MeasuredByWebhook}
+	got := measuredWorld(t, planned, m).settle("run").Figures.RPO
+
+	want := "the longest time span of the writes that a store has lost; measured by the webhooks of db"
+	if got.Message != want {
+		t.Errorf("got %q, want %q", got.Message, want)
 	}
 }
 

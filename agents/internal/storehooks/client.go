@@ -68,6 +68,12 @@ func (c *Client) Call(ctx context.Context, action fence.Action, request fence.Re
 	return state, err
 }
 
+// Measure implements webhook.Measurer.
+func (c *Client) Measure(ctx context.Context, request fence.Request) ([]fence.Move, error) {
+	a, _ := c.reload() // Call reports the problem
+	return a.driver.Measure(ctx, request)
+}
+
 // Close ends the idle connections.
 func (c *Client) Close() {
 	c.mu.Lock()

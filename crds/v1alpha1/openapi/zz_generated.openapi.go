@@ -8148,6 +8148,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_MeasuredStore(ref common.ReferenceCal
 							Ref:         ref(v1alpha1.LossEstimate{}.OpenAPIModelName()),
 						},
 					},
+					"by": {
+						SchemaProps: spec.SchemaProps{
+							Description: "by is Webhook if the store's own webhooks have reported the figures. It is empty if keepers have measured them.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"store"},
 			},
@@ -14491,7 +14498,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "measured says for each store with keepers how long it took no writes, and what it lost, according to the database's own log.",
+							Description: "measured says for each store how long it took no writes, and what it lost, according to its keepers or webhooks.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -14848,7 +14855,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "measured says for each store with keepers how long it took no writes, and what it lost, according to the database's own log.",
+							Description: "measured says for each store how long it took no writes, and what it lost, according to its keepers or webhooks.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

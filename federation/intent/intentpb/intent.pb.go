@@ -3882,7 +3882,9 @@ type Measurement struct {
 	WithoutWritesUs *int64        `protobuf:"varint,4,opt,name=without_writes_us,json=withoutWritesUs,proto3,oneof" json:"without_writes_us,omitempty"`
 	Lost            *MeasuredLoss `protobuf:"bytes,5,opt,name=lost,proto3" json:"lost,omitempty"`
 	// estimate must be unset if lost is set.
-	Estimate      *EstimatedLoss `protobuf:"bytes,6,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	Estimate *EstimatedLoss `protobuf:"bytes,6,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	// by_webhook says that the store's webhooks have measured, instead of keepers. Level 6.
+	ByWebhook     bool `protobuf:"varint,7,opt,name=by_webhook,json=byWebhook,proto3" json:"by_webhook,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3957,6 +3959,13 @@ func (x *Measurement) GetEstimate() *EstimatedLoss {
 		return x.Estimate
 	}
 	return nil
+}
+
+func (x *Measurement) GetByWebhook() bool {
+	if x != nil {
+		return x.ByWebhook
+	}
+	return false
 }
 
 // MeasuredLoss describes the transactions that only the old primary had.
@@ -6491,7 +6500,7 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\"P\n" +
 	"\vSetMeasured\x12A\n" +
-	"\fmeasurements\x18\x01 \x03(\v2\x1d.pentad.intent.v1.MeasurementR\fmeasurements\"\x8d\x02\n" +
+	"\fmeasurements\x18\x01 \x03(\v2\x1d.pentad.intent.v1.MeasurementR\fmeasurements\"\xac\x02\n" +
 	"\vMeasurement\x12\x1e\n" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +
@@ -6500,7 +6509,9 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x05store\x18\x03 \x01(\tR\x05store\x12/\n" +
 	"\x11without_writes_us\x18\x04 \x01(\x03H\x00R\x0fwithoutWritesUs\x88\x01\x01\x122\n" +
 	"\x04lost\x18\x05 \x01(\v2\x1e.pentad.intent.v1.MeasuredLossR\x04lost\x12;\n" +
-	"\bestimate\x18\x06 \x01(\v2\x1f.pentad.intent.v1.EstimatedLossR\bestimateB\x14\n" +
+	"\bestimate\x18\x06 \x01(\v2\x1f.pentad.intent.v1.EstimatedLossR\bestimate\x12\x1d\n" +
+	"\n" +
+	"by_webhook\x18\a \x01(\bR\tbyWebhookB\x14\n" +
 	"\x12_without_writes_us\"\x7f\n" +
 	"\fMeasuredLoss\x12\"\n" +
 	"\ftransactions\x18\x01 \x01(\x03R\ftransactions\x12\x14\n" +

@@ -103,7 +103,10 @@ type StoreFindings struct {
 	// reported_unix_ms is when the agent wrote the record, by its own clock.
 	ReportedUnixMs int64 `protobuf:"varint,14,opt,name=reported_unix_ms,json=reportedUnixMs,proto3" json:"reported_unix_ms,omitempty"`
 	// settings are the settings that must be equal at all members, sorted by name. Keepers and agents of level 4 report none.
-	Settings      []*StoreSetting `protobuf:"bytes,15,rep,name=settings,proto3" json:"settings,omitempty"`
+	Settings []*StoreSetting `protobuf:"bytes,15,rep,name=settings,proto3" json:"settings,omitempty"`
+	// webhook says that the record comes from the member's webhook. It then has only moves, and is written only when
+	// they change. Level 6.
+	Webhook       bool `protobuf:"varint,16,opt,name=webhook,proto3" json:"webhook,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -241,6 +244,13 @@ func (x *StoreFindings) GetSettings() []*StoreSetting {
 		return x.Settings
 	}
 	return nil
+}
+
+func (x *StoreFindings) GetWebhook() bool {
+	if x != nil {
+		return x.Webhook
+	}
+	return false
 }
 
 // StoreSetting is a setting of a database, with the value that the running server uses.
@@ -630,7 +640,7 @@ var File_federation_model_modelpb_store_proto protoreflect.FileDescriptor
 
 const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\n" +
-	"$federation/model/modelpb/store.proto\x12\x0fpentad.model.v1\"\xf3\x03\n" +
+	"$federation/model/modelpb/store.proto\x12\x0fpentad.model.v1\"\x8d\x04\n" +
 	"\rStoreFindings\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -647,7 +657,8 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\x05doing\x18\f \x01(\tR\x05doing\x120\n" +
 	"\x05moves\x18\r \x03(\v2\x1a.pentad.model.v1.StoreMoveR\x05moves\x12(\n" +
 	"\x10reported_unix_ms\x18\x0e \x01(\x03R\x0ereportedUnixMs\x129\n" +
-	"\bsettings\x18\x0f \x03(\v2\x1d.pentad.model.v1.StoreSettingR\bsettings\"8\n" +
+	"\bsettings\x18\x0f \x03(\v2\x1d.pentad.model.v1.StoreSettingR\bsettings\x12\x18\n" +
+	"\awebhook\x18\x10 \x01(\bR\awebhook\"8\n" +
 	"\fStoreSetting\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\x85\x01\n" +

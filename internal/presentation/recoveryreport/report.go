@@ -109,8 +109,8 @@ func figure(name, meaning string, f v1alpha1.Figure, objective *metav1.Duration)
 	return out
 }
 
-// cost describes what keepers have measured of a store: its time without writes, and its loss.
-func cost(all []v1alpha1.MeasuredStore, store string) [2]string {
+// cost describes a store's time without writes, its loss, and who has measured them.
+func cost(all []v1alpha1.MeasuredStore, store string) [3]string {
 	pause, loss := "not measured", "not measured"
 	var m v1alpha1.MeasuredStore
 	if i := slices.IndexFunc(all, func(m v1alpha1.MeasuredStore) bool { return m.Store == store }); i >= 0 {
@@ -132,7 +132,15 @@ func cost(all []v1alpha1.MeasuredStore, store string) [2]string {
 	default:
 		loss = fmt.Sprintf("%d, within %s", l.Transactions, timeline.Format(l.Span.Duration))
 	}
-	return [2]string{pause, loss}
+
+	by := ""
+	switch {
+	case m.By == v1alpha1.MeasuredByWebhook:
+		by = "its webhooks"
+	case m.Store != "":
+		by = "its keepers"
+	}
+	return [3]string{pause, loss, by}
 }
 
 //go:embed report.html

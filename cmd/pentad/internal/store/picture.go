@@ -87,6 +87,9 @@ func writeMove(out io.Writer, m answers.StoreMove) {
 }
 
 func writeLosses(out io.Writer, m answers.StoreMove) {
+	if m.By != "" {
+		plain.Line(out, "  measured by: the store's webhooks")
+	}
 	if lost := storestate.Lost(m); lost != "" {
 		plain.Line(out, "  lost: %s", lost)
 	}

@@ -117,12 +117,12 @@ func writeStore(b *bytes.Buffer, s *answers.OneStore) {
 	fmt.Fprintln(b)
 	_ = plain.Table(b, []string{"MEMBER", "CLUSTER", "ADDRESS", "ROLE", "STATE", "VERSION", "LAG", "PRECHECK", "DOING"}, rows)
 	if s.Driver == v1alpha1.DriverWebhook {
-		fmt.Fprintln(b, "\nThe driver webhook has no precheck, and measures nothing.")
-		return
+		fmt.Fprintln(b, "\nThe driver webhook has no precheck. Any measurements come from the webhook itself.")
+	} else {
+		fmt.Fprintln(b)
+		plain.Line(b, "precheck: %s", s.Light)
+		writeChecks(b, s.Checks)
 	}
-	fmt.Fprintln(b)
-	plain.Line(b, "precheck: %s", s.Light)
-	writeChecks(b, s.Checks)
 	for _, m := range s.Moves {
 		title := m.Switchover + " (deleted)"
 		if m.Mode != "" {

@@ -114,11 +114,16 @@ func (s *Switchovers) explainKeepers(e *answers.Explanation, declared v1alpha1.L
 	var troubles []string
 	for _, evidence := range all {
 		i := slices.IndexFunc(evidence.Moves, func(m stores.Move) bool { return m.UID == object.UID })
-		if i < 0 || !evidence.Store.Spec.HasKeepers() {
+		if i < 0 {
 			continue
 		}
 		move := evidence.Moves[i]
-		e.Moves = append(e.Moves, stores.Measure(evidence, move))
+		if measured := stores.Measure(evidence, move); evidence.Shown(measured) {
+			e.Moves = append(e.Moves, measured)
+		}
+		if !evidence.Store.Spec.HasKeepers() {
+			continue
+		}
 		if store := state.Stores[move.Store]; store != nil && store.Order != nil && store.Order.UID == o.UID {
 			troubles = append(troubles, stores.Troubles(evidence, move, func(member string) string {
 				if store.Order.Member == "" || store.Order.Member == member {
