@@ -38,10 +38,11 @@ type disk interface {
 
 // files is a disk in a directory.
 type files struct {
-	dir    string
-	log    *os.File
-	token  *os.File
-	events *os.File
+	dir     string
+	log     *os.File
+	token   *os.File
+	events  *os.File
+	journal journal
 	// kept counts the tokens that were written. The next one goes to the slot that doesn't contain the last one.
 	kept int
 	// ends are the offsets where the records end.
@@ -79,6 +80,9 @@ func openFiles(dir string) (_ *files, entries []entry, token uint64, cut int64, 
 		return nil, nil, 0, 0, err
 	}
 	if err := cutLine(f.events.Name()); err != nil {
+		return nil, nil, 0, 0, err
+	}
+	if err := f.journal.open(dir); err != nil {
 		return nil, nil, 0, 0, err
 	}
 	data, err := os.ReadFile(f.log.Name())
@@ -220,7 +224,7 @@ func (f *files) note(e Event) error {
 
 func (f *files) close() error {
 	var errs []error
-	for _, file := range []*os.File{f.log, f.token, f.events} {
+	for _, file := range []*os.File{f.log, f.token, f.events, f.journal.movesFile, f.journal.acknowledgedFile} {
 		if file != nil {
 			errs = append(errs, file.Close())
 		}

@@ -72,6 +72,7 @@ func (c *core) replaceAfter(index uint64, records [][]byte) error {
 			continue
 		}
 		if len(fresh) == 0 {
+			c.measureLoss(at-1, e)
 			c.cut(at - 1)
 		}
 		fresh = append(fresh, e)

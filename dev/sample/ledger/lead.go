@@ -151,6 +151,7 @@ func (c *core) advance() {
 	}
 	from := c.committed
 	c.committed = n
+	c.noteAcknowledged()
 	for i := from + 1; i <= n; i++ {
 		for _, done := range c.waiting[i] {
 			done(c.acknowledge(i))

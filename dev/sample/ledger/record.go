@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pentad.dev/pentad/dev/sample/ledger/ledgerpb"
+	"pentad.dev/pentad/dev/sample/record"
 )
 
 // A record in the log file consists of the length and the checksum of its body, 4 bytes little endian each, and the body, an Entry.
@@ -31,6 +32,20 @@ type entry struct {
 	// id is empty in the first entry of each primary.
 	id    string
 	shard uint32
+
+	acceptedAt record.Time
+	acceptedBy string
+}
+
+func entryOf(encoded []byte, e *ledgerpb.Entry) entry {
+	return entry{
+		record:     encoded,
+		token:      e.GetToken(),
+		id:         e.GetWrite().GetId(),
+		shard:      e.GetWrite().GetShard(),
+		acceptedAt: record.Time(e.GetAcceptedAt()),
+		acceptedBy: e.GetAcceptedBy(),
+	}
 }
 
 func encodeEntry(e *ledgerpb.Entry) (entry, error) {
@@ -45,7 +60,7 @@ func encodeEntry(e *ledgerpb.Entry) (entry, error) {
 	body := record[headBytes:]
 	binary.LittleEndian.PutUint32(record, uint32(len(body)))
 	binary.LittleEndian.PutUint32(record[4:], crc32.Checksum(body, castagnoli))
-	return entry{record: record, token: e.GetToken(), id: e.GetWrite().GetId(), shard: e.GetWrite().GetShard()}, nil
+	return entryOf(record, e), nil
 }
 
 // decodeEntry decodes a complete record, which must be the entry with this index.
@@ -64,7 +79,7 @@ func decodeEntry(record []byte, index uint64) (entry, *ledgerpb.Entry, error) {
 	if e.GetIndex() != index {
 		return entry{}, nil, fmt.Errorf("entry %d: %w: it contains index %d", index, errRecord, e.GetIndex())
 	}
-	return entry{record: record, token: e.GetToken(), id: e.GetWrite().GetId(), shard: e.GetWrite().GetShard()}, &e, nil
+	return entryOf(record, &e), &e, nil
 }
 
 // cutRecord returns the first record of data. ok is false if that record is incomplete or damaged.
