@@ -20,6 +20,7 @@ import (
 func (d *Drill) conclude(ctx context.Context, cause error) error {
 	ended := record.Now()
 	processes := len(d.site.Supervisor().Names())
+	d.collectFigures(ctx)
 	fmt.Fprintln(d.screen, "stopping")
 	d.site.Down()
 	history, in := d.recorder.close(ended)

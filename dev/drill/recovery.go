@@ -71,7 +71,7 @@ func (d *Drill) runPlan(ctx context.Context, name string, spec v1alpha1.Recovery
 		return err
 	}
 	figures := o.Status.Figures
-	run.Claim = &oracle.Claim{Centers: o.Status.Centers, RTO: claimed(figures.RTO), RPO: claimed(figures.RPO)}
+	run.Claim = claimOf(o)
 	if run.Disaster {
 		d.recorder.expect("recovery "+name+" has measured its RTO", figures.RTO.Value != nil, figures.RTO.Message)
 	}
