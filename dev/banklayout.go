@@ -22,6 +22,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/keeper"
 )
 
@@ -56,7 +57,7 @@ func (s *Site) layBank() error {
 	if s.bank.folder, err = os.MkdirTemp("", "pentad-bank-"); err != nil {
 		return err
 	}
-	keepers := Spec{Role: RoleKeeper, Binary: s.bank.KeeperBinary, dir: "/"}
+	keepers := Spec{Role: RoleKeeper, Binary: s.bank.KeeperBinary, dir: "/", Env: []string{cut.Env + "=" + s.bank.cutFile()}}
 	if os.Geteuid() == 0 {
 		keepers.Binary = filepath.Join(s.bank.folder, "pentad")
 		if keepers.user, err = credential(kind.user); err != nil {
@@ -191,6 +192,9 @@ func (s *Site) layForwarders() error {
 		"listen": map[string]string{"socket": socket, "admin": at[adminListener]}, "stores": stores,
 	})
 }
+
+// cutFile is the keepers' copy of the file of cuts.
+func (b *bank) cutFile() string { return filepath.Join(b.folder, "cut.json") }
 
 // close removes the databases, unless they are to be kept. b may be nil.
 func (b *bank) close() {

@@ -61,5 +61,10 @@ func (s *Site) saveCuts() error {
 	for _, m := range s.bank.members() {
 		file.Places[m.address] = m.Place.Place
 	}
+	if len(s.bank.members()) > 0 {
+		if err := file.Save(s.bank.cutFile()); err != nil {
+			return err
+		}
+	}
 	return file.Save(s.CutFile())
 }

@@ -55,6 +55,12 @@ func FromEnv(here process.Place) (*Cut, error) {
 		return nil, process.Usagef("%s: %w", Env, err)
 	}
 	c.name = os.Getenv(EnvProcess)
+
+	for _, place := range c.file.Places { // a keeper knows only its center
+		if here.Region == "" && place.Center == here.Center {
+			c.here = place
+		}
+	}
 	return c, nil
 }
 

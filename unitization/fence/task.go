@@ -11,6 +11,8 @@ type Member struct {
 	Name string `json:"name"`
 	// Address is host:port of its database.
 	Address string `json:"address"`
+	// Keeper is host:port of its keeper. It is set only from level 6 on, and only with HoldsPermit.
+	Keeper string `json:"keeper,omitempty"`
 }
 
 // Task is everything that the keeper of one member needs to carry out an order. A server makes it from committed intent, and signs it. So
@@ -38,10 +40,15 @@ type Task struct {
 	// safe, or that an administrator requests. Urgent says that a Disaster needs the order in spite of the maintenance. Drivers can ignore both.
 	Maintenance time.Time `json:"maintenance,omitzero"`
 	Urgent      bool      `json:"urgent,omitempty"`
+	// FailoverAfter is how long a member must fail until the keeper reports it, or 0 without automatic failover.
+	FailoverAfter time.Duration `json:"failoverAfter,omitempty"`
 }
 
 // Action returns what the member must do.
 func (t Task) Action() Action { return t.Order.At(t.Self) }
+
+// ReliesOnPermit reports whether the Task is a fence after which the end of a permit may count as proof.
+func (t Task) ReliesOnPermit() bool { return t.Order.Action == Fence && t.HoldsPermit && !t.Planned }
 
 // Others returns all members except the one that the Task is for.
 func (t Task) Others() []Member {

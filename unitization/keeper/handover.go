@@ -73,7 +73,7 @@ func (m *member) resume(left fuse.State) error {
 		return err
 	}
 	if !left.Deadline.IsZero() { // the mark has this token before the fuse is set for it
-		m.permits.resume(m.core.mark.WroteUnder, left.Deadline)
+		m.permits.resume(m.core.mark.WroteUnder, left.Deadline, peersOf(h.Task)...)
 	}
 	runs := left.Exit != nil
 	m.change(func() {

@@ -17,10 +17,11 @@ const (
 
 // The keeper's own parts of a step.
 const (
-	partLock   = "lock the token file"
-	partToken  = "store the token"
-	partPermit = "get the permit"
-	partRivals = "look for other writers"
+	partLock     = "lock the token file"
+	partToken    = "store the token"
+	partPermit   = "get the permit"
+	partRivals   = "look for other writers"
+	partPromises = "outlast promises"
 )
 
 // job is one piece of the worker's work, such as an attempt at a step. The member's lock guards it.

@@ -13,6 +13,7 @@ import (
 
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 	"pentad.dev/pentad/unitization/keeper/link"
@@ -44,6 +45,7 @@ type Keeper struct {
 	permits *permitPaths
 	member  *member
 	link    *link.Server
+	cut     *cut.Cut
 }
 
 // New opens the data folder and the listeners, and Run closes them. command starts the database's server. It must be empty for a driver whose
@@ -88,6 +90,9 @@ func (k *Keeper) open(chosen driver, command []string) (err error) {
 	if k.dir, err = process.OpenDataDir(config.DataDir, "keeper "+config.Store+"."+config.Center); err != nil {
 		return err
 	}
+	if k.cut, err = cut.FromEnv(process.Place{Center: config.Center}); err != nil {
+		return err
+	}
 	if err := k.listen(); err != nil {
 		return err
 	}
@@ -120,7 +125,7 @@ func (k *Keeper) assemble(chosen driver, command []string) (err error) {
 	p := parts{
 		core:    core{store: config.Store, self: config.Center, driver: chosen.name, elects: chosen.elects},
 		journal: openJournal(path(journalName), k.log), resolved: path(resolvedName), startFile: path(startName), agent: "agent/" + config.Agent.Cluster,
-		permits: k.newPermits(), log: k.log, metrics: newMetrics(),
+		permits: k.newPermits(), dialPeer: k.dialPeer, log: k.log, metrics: newMetrics(),
 		build: func(site fence.Site) (fence.Database, error) {
 			if err := os.MkdirAll(path(driverName), 0o700); err != nil {
 				return nil, err
@@ -164,6 +169,16 @@ func (k *Keeper) attach(chosen driver, p *parts) (err error) {
 	return err
 }
 
+func (k *Keeper) dialPeer(m fence.Member) (peerClient, error) {
+	return link.Dial(link.ClientConfig{
+		Store:    k.config.Store,
+		Member:   m.Name,
+		Address:  m.Keeper,
+		Identity: k.identity,
+		Dial:     k.cut.Dialer(),
+	})
+}
+
 func (k *Keeper) newPermits() *permits {
 	return &permits{store: k.config.Store, self: k.config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)}
 }
@@ -204,6 +219,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			return nil
 		})
 	}
+	serve(func() error { return k.cut.Run(serving, k.log) })
 	serve(func() error { return k.identity.Run(serving, k.log) })
 	serve(func() error { return k.link.Serve(serving, k.listeners["grpc"]) })
 	if k.permits != nil {

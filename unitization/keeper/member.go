@@ -12,6 +12,7 @@ import (
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 	"pentad.dev/pentad/unitization/keeper/link"
+	"pentad.dev/pentad/unitization/permit"
 )
 
 const (
@@ -28,9 +29,9 @@ var (
 	errAgainst  = errors.New("the member is open against its order")
 )
 
-// member drives one member towards the Task in force. It has no network, and is a link.Keeper.
+// member drives one member towards the Task in force. It is a link.Keeper.
 //
-// One goroutine, the worker, makes all calls of the driver except Status and Inspect. So a step has really ended before the next one begins.
+// One goroutine, the worker, makes all calls of the driver that change something. So a step has really ended before the next one begins.
 type member struct {
 	db fence.Database
 	// server is nil if something else manages the server.
@@ -49,6 +50,8 @@ type member struct {
 	metrics metrics
 	// remember leaves a note for the next keeper. It is nil if the fuse ends with this one.
 	remember func(fuse.Note)
+	// dialPeer connects to the keeper of another member. If it is nil, the member has no part in promises.
+	dialPeer func(fence.Member) (peerClient, error)
 	// wake and inspectNow have a value when the worker or the inspector should act.
 	wake, inspectNow chan struct{}
 
@@ -92,6 +95,13 @@ type member struct {
 	rivals               rivals
 	// inspectedEra is the era in which the driver began to gather the evidence.
 	inspectedEra uint64
+
+	peers []*peer
+	// promised is the time of the member's last promise.
+	promised permit.Instant
+	health   health
+	// asideUntil is the time until which a failed primary reports no fence.
+	asideUntil time.Time
 }
 
 // parts are what a member needs from outside.
@@ -106,6 +116,7 @@ type parts struct {
 	// left is what the previous keeper under the same fuse has left. remember may be nil.
 	left     fuse.State
 	remember func(fuse.Note)
+	dialPeer func(fence.Member) (peerClient, error)
 	// build makes the driver. The Site lacks only its Folder.
 	build           func(fence.Site) (fence.Database, error)
 	resolved, agent string
@@ -122,6 +133,9 @@ func newMember(p parts) (_ *member, err error) {
 		retry:   schedule{pauses: backoff.Backoff{First: 50 * time.Millisecond, Longest: time.Second}},
 		restart: schedule{pauses: backoff.Backoff{First: 100 * time.Millisecond, Longest: 5 * time.Second}},
 		resave:  schedule{pauses: backoff.Backoff{First: time.Second, Longest: 5 * time.Second}},
+	}
+	if m.dialPeer = p.dialPeer; m.dialPeer != nil {
+		m.promised = m.permits.clock.Now() // the previous keeper may have promised just before its end
 	}
 	site := fence.Site{Store: p.core.store, Member: p.core.self, Log: p.log}
 	if m.core.runsServer = p.fuse != nil; m.core.runsServer {
@@ -141,6 +155,13 @@ func (m *member) run(ctx context.Context) (err error) {
 	all.Go(func() { m.watch(ctx) })
 	all.Go(func() { m.inspect(ctx) })
 	all.Go(func() { m.journal.run(ctx) })
+	if m.dialPeer != nil {
+		all.Go(func() { m.watchPeers(ctx) })
+	}
+	if db, able := m.db.(fence.Prober); able && m.server != nil {
+		all.Go(func() { m.probeServer(ctx, db) })
+		all.Go(func() { m.probeDisks(ctx, db) })
+	}
 	<-ctx.Done()
 	m.change(func() { m.stopping, m.core.holds = true, false })
 	if m.server != nil { // this doesn't wait for the worker, because a driver may hang
@@ -220,6 +241,7 @@ func (m *member) Carry(ctx context.Context, t fence.Task) (_ fence.State, err er
 
 // accept passes a Task to the core, and writes the decision to the audit log. The caller holds the lock.
 func (m *member) accept(t fence.Task) error {
+	before := m.core.task
 	isNew, err := m.core.accept(t)
 	audit := func(decision, reason string) {
 		m.log.Info("audit", "caller", m.agent, "request", marked(t.Order).String(), "switchover", t.Order.Switchover,
@@ -237,6 +259,7 @@ func (m *member) accept(t fence.Task) error {
 		return nil
 	}
 	audit("accepted", "it is the newest order, and means "+t.Action().String()+" for this member")
+	m.renewProbes(before)
 	m.failure = nil
 	m.retry.reset()
 	if m.job != nil && m.job.yields {
@@ -323,6 +346,9 @@ func (m *member) look(ctx context.Context) (open bool, at fence.Position, err er
 		case err != nil:
 			m.silence++
 		default:
+			if m.core.holds && m.state.Open && !open { // PostgreSQL restarts by itself after the crash of a backend
+				m.noteFault(errors.New("it has closed without an order"))
+			}
 			m.silence, m.answered, m.state.Open, m.state.Position = 0, true, open, at
 			if against = m.core.observe(open); against && m.job != nil && m.job.yields {
 				m.job.cancel(errAgainst)
@@ -374,11 +400,15 @@ func (m *member) serverEnded(started time.Time, exit fuse.Exit) {
 	m.change(func() {
 		m.era++
 		m.core.holds, m.state.Open = false, false
+		m.health.noteEnd()
 		if exit.Stopped {
 			return
 		}
 		if m.down = exit.Err; m.down == nil {
 			m.down = errors.New("the server has ended without an error")
+		}
+		if !errors.Is(exit.Err, fuse.ErrExpired) {
+			m.noteFault(m.down)
 		}
 		if m.core.restartsAfter(exit.Err) {
 			m.log.Warn("the server has ended, and the keeper starts it again, closed", "error", m.down)

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/permit/stream"
@@ -55,7 +57,8 @@ type permits struct {
 	token    uint64
 	deadline time.Time
 	// opening says that a step may open the database now.
-	opening bool
+	opening  bool
+	promises promises
 }
 
 // Granted moves the deadline if the permit fits. Any other permit leaves the deadline as it is: the servers wait for the end of the last
@@ -69,13 +72,26 @@ func (p *permits) Granted(granted *permit.Permit) {
 		cmp.Or(cmp.Compare(granted.Revision, p.newest.Revision), cmp.Compare(got, had)) >= 0 {
 		p.newest = granted
 	}
-	if end, err := p.end(granted, p.token); p.armed && err == nil && end.After(p.deadline) {
-		p.deadline = end
-		if err := p.timer.Set(end); err != nil {
-			p.log.Error("can't move the fuse's deadline, so the server is halted", "error", err)
-		}
+	if end, err := p.end(granted, p.token); p.armed && err == nil {
+		p.promises.noteGrant(end)
+		p.extend(end)
+	}
+	if granted.Revision >= p.promises.revision && (len(granted.Stores) > 0 || granted.Holds > 0) {
+		p.promises.revision, p.promises.refused = granted.Revision, p.refuses(granted)
 	}
 	signal(p.arrived)
+}
+
+// extend moves the deadline, unless it is later already. The caller holds the lock.
+func (p *permits) extend(end time.Time) {
+	if !end.After(p.deadline) {
+		return
+	}
+
+	p.deadline = end
+	if err := p.timer.Set(end); err != nil {
+		p.log.Error("can't move the fuse's deadline, so the server is halted", "error", err)
+	}
 }
 
 // Closed returns nothing: a store closes by orders, and at the end of its permit.
@@ -105,13 +121,14 @@ func (p *permits) end(granted *permit.Permit, token uint64) (time.Time, error) {
 }
 
 // arm waits briefly for a permit under the token, and sets the fuse to its end. Call opened when the attempt to open has ended.
-func (p *permits) arm(ctx context.Context, token uint64) error {
+// From then on, only the promises of peers count.
+func (p *permits) arm(ctx context.Context, token uint64, peers ...fence.Member) error {
 	if p.client == nil {
 		return fmt.Errorf("%w: the Store has holdsPermit, but the keeper's configuration has neither agent.permits nor relays: add their listen.grpc", errNoPermit)
 	}
 	giveUp := time.After(permitWait)
 	for ask := true; ; {
-		err := p.tryArm(token)
+		err := p.tryArm(token, peers...)
 		if !errors.Is(err, errNoPermit) {
 			return err
 		}
@@ -131,14 +148,22 @@ func (p *permits) arm(ctx context.Context, token uint64) error {
 	}
 }
 
-func (p *permits) tryArm(token uint64) error {
+func (p *permits) tryArm(token uint64, peers ...fence.Member) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	end, err := p.end(p.newest, token)
 	if err != nil {
 		return err
 	}
-	if p.armed && p.token == token && p.deadline.After(end) { // a repeated step must not shorten what an earlier permit has granted
+
+	// The servers take this step as proof that no promise from an earlier list counts any more (STORE-60).
+	repeated := p.armed && p.token == token && slices.Equal(p.promises.from, peers) && !p.promises.inherited
+	if !repeated {
+		p.promises = promises{from: peers, ends: map[fence.Member]time.Time{}, revision: p.newest.Revision}
+	}
+	p.promises.noteGrant(end)
+
+	if repeated && p.deadline.After(end) { // a repeated step must not shorten what an earlier permit has granted
 		p.opening = true
 		return nil
 	}
@@ -147,10 +172,11 @@ func (p *permits) tryArm(token uint64) error {
 }
 
 // resume takes over the deadline that the previous keeper has set under a token.
-func (p *permits) resume(token uint64, deadline time.Time) {
+func (p *permits) resume(token uint64, deadline time.Time, peers ...fence.Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.armed, p.token, p.deadline = true, token, deadline
+	p.promises = promises{from: peers, ends: map[fence.Member]time.Time{}, inherited: len(peers) > 0}
 }
 
 func (p *permits) opened() {

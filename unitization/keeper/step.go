@@ -1,12 +1,14 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
 // attempt makes one attempt at the step of the Task in force.
@@ -69,6 +71,9 @@ func (m *member) failed(task *fence.Task, err error, now time.Time) {
 			"switchover", task.Order.Switchover, "error", err)
 	}
 	m.failure = err
+	if m.health.answered && !m.state.Open && !errors.Is(err, errNoPermit) && !errors.Is(err, fuse.ErrExpired) {
+		m.noteFault(err) // the server runs, but can't be opened
+	}
 	if errors.Is(err, errNoPermit) && m.permits.client != nil { // the attempt has waited already
 		m.retry.reset()
 	}
@@ -132,7 +137,10 @@ func (m *member) step(ctx context.Context, j *job, lock tokenLock) (open bool, a
 		doing(partToken, "")
 		return open, at, errors.Join(m.keep(lock), context.Cause(ctx)) // the server may have ended meanwhile
 	}
-	return open, at, p.refusal
+	if p.refusal != nil {
+		return open, at, p.refusal
+	}
+	return open, at, cmp.Or(m.outlastPromises(ctx, step), m.standsAside(step))
 }
 
 // plan lets the core begin the job's Task.
@@ -200,7 +208,7 @@ func (m *member) open(ctx context.Context, step fence.Step) error {
 		return errors.Join(m.db.Open(ctx, step), m.permits.arm(ctx, step.Order.Token))
 	}
 	step.Doing(partPermit, "")
-	if err := m.permits.arm(ctx, step.Order.Token); err != nil {
+	if err := m.permits.arm(ctx, step.Order.Token, peersOf(&step.Task)...); err != nil {
 		m.closeUnfused(ctx)
 		return err
 	}

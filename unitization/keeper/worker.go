@@ -105,6 +105,7 @@ func (m *member) start(ctx context.Context) {
 			m.log.Error("the database is not available, trying again", "error", err)
 		}
 		m.down, m.core.maintenance.requested = err, false
+		m.noteFault(err)
 		m.restart.failed(time.Now())
 	})
 }

@@ -32,6 +32,7 @@ const (
 // Driver drives one member. It implements fence.Database.
 type Driver struct {
 	config Config
+	pings  family.Probe
 	site   fence.Site
 	allow  outbound.AllowList
 	faults faults

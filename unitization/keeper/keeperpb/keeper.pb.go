@@ -263,9 +263,11 @@ type Task struct {
 	// urgent says that a Disaster needs the order although the member is in maintenance. Level 5.
 	Urgent bool `protobuf:"varint,18,opt,name=urgent,proto3" json:"urgent,omitempty"`
 	// break_glass says that the operator of a Disaster accepts two writers. Only the order CatchUp has it. Level 6.
-	BreakGlass    bool `protobuf:"varint,19,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BreakGlass bool `protobuf:"varint,19,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
+	// failover_after_ms is spec.failover.after of the Store, or 0. Level 6.
+	FailoverAfterMs uint32 `protobuf:"varint,20,opt,name=failover_after_ms,json=failoverAfterMs,proto3" json:"failover_after_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
@@ -431,11 +433,20 @@ func (x *Task) GetBreakGlass() bool {
 	return false
 }
 
+func (x *Task) GetFailoverAfterMs() uint32 {
+	if x != nil {
+		return x.FailoverAfterMs
+	}
+	return 0
+}
+
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// address is host:port of the member's database.
-	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// keeper is host:port of the member's keeper. Level 6.
+	Keeper        string `protobuf:"bytes,3,opt,name=keeper,proto3" json:"keeper,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -480,6 +491,13 @@ func (x *Member) GetName() string {
 func (x *Member) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *Member) GetKeeper() string {
+	if x != nil {
+		return x.Keeper
 	}
 	return ""
 }
@@ -945,6 +963,96 @@ func (x *RoleResponse) GetToken() uint64 {
 	return 0
 }
 
+type PromiseRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// token is the token under which the caller is open.
+	Token uint64 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
+	// ping only checks the connection. The member promises nothing.
+	Ping          bool `protobuf:"varint,2,opt,name=ping,proto3" json:"ping,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromiseRequest) Reset() {
+	*x = PromiseRequest{}
+	mi := &file_unitization_keeper_keeperpb_keeper_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromiseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromiseRequest) ProtoMessage() {}
+
+func (x *PromiseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_unitization_keeper_keeperpb_keeper_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromiseRequest.ProtoReflect.Descriptor instead.
+func (*PromiseRequest) Descriptor() ([]byte, []int) {
+	return file_unitization_keeper_keeperpb_keeper_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PromiseRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *PromiseRequest) GetPing() bool {
+	if x != nil {
+		return x.Ping
+	}
+	return false
+}
+
+type PromiseResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromiseResponse) Reset() {
+	*x = PromiseResponse{}
+	mi := &file_unitization_keeper_keeperpb_keeper_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromiseResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromiseResponse) ProtoMessage() {}
+
+func (x *PromiseResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_unitization_keeper_keeperpb_keeper_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromiseResponse.ProtoReflect.Descriptor instead.
+func (*PromiseResponse) Descriptor() ([]byte, []int) {
+	return file_unitization_keeper_keeperpb_keeper_proto_rawDescGZIP(), []int{13}
+}
+
 var File_unitization_keeper_keeperpb_keeper_proto protoreflect.FileDescriptor
 
 const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
@@ -960,7 +1068,7 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"SignedTask\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\tsignature\x18\x02 \x01(\fR\tsignature\x12\x14\n" +
-	"\x05chain\x18\x03 \x03(\fR\x05chain\"\xd4\x04\n" +
+	"\x05chain\x18\x03 \x03(\fR\x05chain\"\x80\x05\n" +
 	"\x04Task\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +
@@ -984,10 +1092,12 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\x10maintenance_unix\x18\x11 \x01(\x03R\x0fmaintenanceUnix\x12\x16\n" +
 	"\x06urgent\x18\x12 \x01(\bR\x06urgent\x12\x1f\n" +
 	"\vbreak_glass\x18\x13 \x01(\bR\n" +
-	"breakGlass\"6\n" +
+	"breakGlass\x12*\n" +
+	"\x11failover_after_ms\x18\x14 \x01(\rR\x0ffailoverAfterMs\"N\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\"6\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
+	"\x06keeper\x18\x03 \x01(\tR\x06keeper\"6\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\"Y\n" +
@@ -1016,7 +1126,11 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\vRoleRequest\"8\n" +
 	"\fRoleResponse\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\bR\x04open\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\x04R\x05token*\xa6\x01\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\":\n" +
+	"\x0ePromiseRequest\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x12\n" +
+	"\x04ping\x18\x02 \x01(\bR\x04ping\"\x11\n" +
+	"\x0fPromiseResponse*\xa6\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x15\n" +
@@ -1029,7 +1143,9 @@ const file_unitization_keeper_keeperpb_keeper_proto_rawDesc = "" +
 	"\x05Carry\x12\x1e.pentad.keeper.v1.CarryRequest\x1a\x18.pentad.keeper.v1.Answer\x12C\n" +
 	"\x06Status\x12\x1f.pentad.keeper.v1.StatusRequest\x1a\x18.pentad.keeper.v1.Answer\x12Q\n" +
 	"\bFindings\x12!.pentad.keeper.v1.FindingsRequest\x1a\".pentad.keeper.v1.FindingsResponse\x12G\n" +
-	"\x04Role\x12\x1d.pentad.keeper.v1.RoleRequest\x1a\x1e.pentad.keeper.v1.RoleResponse0\x012L\n" +
+	"\x04Role\x12\x1d.pentad.keeper.v1.RoleRequest\x1a\x1e.pentad.keeper.v1.RoleResponse0\x012W\n" +
+	"\x05Peers\x12N\n" +
+	"\aPromise\x12 .pentad.keeper.v1.PromiseRequest\x1a!.pentad.keeper.v1.PromiseResponse2L\n" +
 	"\x05Tasks\x12C\n" +
 	"\x04Sign\x12\x1d.pentad.keeper.v1.SignRequest\x1a\x1c.pentad.keeper.v1.SignedTaskB/Z-pentad.dev/pentad/unitization/keeper/keeperpbb\x06proto3"
 
@@ -1046,7 +1162,7 @@ func file_unitization_keeper_keeperpb_keeper_proto_rawDescGZIP() []byte {
 }
 
 var file_unitization_keeper_keeperpb_keeper_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_unitization_keeper_keeperpb_keeper_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_unitization_keeper_keeperpb_keeper_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_unitization_keeper_keeperpb_keeper_proto_goTypes = []any{
 	(Outcome)(0),             // 0: pentad.keeper.v1.Outcome
 	(*SignRequest)(nil),      // 1: pentad.keeper.v1.SignRequest
@@ -1061,6 +1177,8 @@ var file_unitization_keeper_keeperpb_keeper_proto_goTypes = []any{
 	(*FindingsResponse)(nil), // 10: pentad.keeper.v1.FindingsResponse
 	(*RoleRequest)(nil),      // 11: pentad.keeper.v1.RoleRequest
 	(*RoleResponse)(nil),     // 12: pentad.keeper.v1.RoleResponse
+	(*PromiseRequest)(nil),   // 13: pentad.keeper.v1.PromiseRequest
+	(*PromiseResponse)(nil),  // 14: pentad.keeper.v1.PromiseResponse
 }
 var file_unitization_keeper_keeperpb_keeper_proto_depIdxs = []int32{
 	5,  // 0: pentad.keeper.v1.Task.position:type_name -> pentad.keeper.v1.Position
@@ -1072,14 +1190,16 @@ var file_unitization_keeper_keeperpb_keeper_proto_depIdxs = []int32{
 	7,  // 6: pentad.keeper.v1.Keeper.Status:input_type -> pentad.keeper.v1.StatusRequest
 	9,  // 7: pentad.keeper.v1.Keeper.Findings:input_type -> pentad.keeper.v1.FindingsRequest
 	11, // 8: pentad.keeper.v1.Keeper.Role:input_type -> pentad.keeper.v1.RoleRequest
-	1,  // 9: pentad.keeper.v1.Tasks.Sign:input_type -> pentad.keeper.v1.SignRequest
-	8,  // 10: pentad.keeper.v1.Keeper.Carry:output_type -> pentad.keeper.v1.Answer
-	8,  // 11: pentad.keeper.v1.Keeper.Status:output_type -> pentad.keeper.v1.Answer
-	10, // 12: pentad.keeper.v1.Keeper.Findings:output_type -> pentad.keeper.v1.FindingsResponse
-	12, // 13: pentad.keeper.v1.Keeper.Role:output_type -> pentad.keeper.v1.RoleResponse
-	2,  // 14: pentad.keeper.v1.Tasks.Sign:output_type -> pentad.keeper.v1.SignedTask
-	10, // [10:15] is the sub-list for method output_type
-	5,  // [5:10] is the sub-list for method input_type
+	13, // 9: pentad.keeper.v1.Peers.Promise:input_type -> pentad.keeper.v1.PromiseRequest
+	1,  // 10: pentad.keeper.v1.Tasks.Sign:input_type -> pentad.keeper.v1.SignRequest
+	8,  // 11: pentad.keeper.v1.Keeper.Carry:output_type -> pentad.keeper.v1.Answer
+	8,  // 12: pentad.keeper.v1.Keeper.Status:output_type -> pentad.keeper.v1.Answer
+	10, // 13: pentad.keeper.v1.Keeper.Findings:output_type -> pentad.keeper.v1.FindingsResponse
+	12, // 14: pentad.keeper.v1.Keeper.Role:output_type -> pentad.keeper.v1.RoleResponse
+	14, // 15: pentad.keeper.v1.Peers.Promise:output_type -> pentad.keeper.v1.PromiseResponse
+	2,  // 16: pentad.keeper.v1.Tasks.Sign:output_type -> pentad.keeper.v1.SignedTask
+	11, // [11:17] is the sub-list for method output_type
+	5,  // [5:11] is the sub-list for method input_type
 	5,  // [5:5] is the sub-list for extension type_name
 	5,  // [5:5] is the sub-list for extension extendee
 	0,  // [0:5] is the sub-list for field type_name
@@ -1096,9 +1216,9 @@ func file_unitization_keeper_keeperpb_keeper_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_unitization_keeper_keeperpb_keeper_proto_rawDesc), len(file_unitization_keeper_keeperpb_keeper_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   12,
+			NumMessages:   14,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_unitization_keeper_keeperpb_keeper_proto_goTypes,
 		DependencyIndexes: file_unitization_keeper_keeperpb_keeper_proto_depIdxs,

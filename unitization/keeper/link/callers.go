@@ -20,7 +20,7 @@ const (
 	maxIdentityCalls = 1024
 )
 
-// forWorkloads lists all methods, and says whether workloads may call them besides the agent. Any other method is refused.
+// forWorkloads lists the methods of Keeper, and says whether workloads may call them besides the agent.
 var forWorkloads = map[string]bool{
 	keeperpb.Keeper_Carry_FullMethodName:    false,
 	keeperpb.Keeper_Status_FullMethodName:   false,
@@ -30,7 +30,7 @@ var forWorkloads = map[string]bool{
 
 // callers decides who may call, and counts the running calls.
 type callers struct {
-	agent string
+	store, agent string
 
 	mu        sync.Mutex
 	running   map[identity.ID]int
@@ -46,6 +46,10 @@ func (c *callers) admit(ctx context.Context, method string) (done func(), err er
 	open, declared := forWorkloads[method]
 	limit, workload := maxAgentCalls, 0
 	switch {
+	case method == keeperpb.Peers_Promise_FullMethodName:
+		if _, isPeer := memberOf(id, c.store); !isPeer {
+			return nil, status.Errorf(codes.PermissionDenied, "%s is no keeper of store %s", id.RoleName(), c.store)
+		}
 	case declared && id.Role == identity.RoleAgent && id.Name == c.agent:
 	case open && id.Role == identity.RoleWorkload:
 		limit, workload = maxIdentityCalls, 1

@@ -82,11 +82,13 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 
 // Serve answers calls until ctx ends. It closes the listener, and returns when all calls have ended.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
-	admitted := &callers{agent: s.gate.cfg.Agent, running: map[identity.ID]int{}}
+	admitted := &callers{store: s.gate.cfg.Store, agent: s.gate.cfg.Agent, running: map[identity.ID]int{}}
 	options := append(peering.ServerOptions(), s.gate.cfg.Identity.ServerOptions(identity.RoleAgent, identity.RoleWorkload)...)
 	server := grpc.NewServer(append(options, grpc.MaxRecvMsgSize(maxRequest), grpc.MaxConcurrentStreams(maxStreams), grpc.WaitForHandlers(true),
 		grpc.ConnectionTimeout(maxWait), grpc.UnaryInterceptor(admitted.unary), grpc.StreamInterceptor(admitted.stream))...)
-	keeperpb.RegisterKeeperServer(server, &service{gate: &s.gate, keeper: s.gate.cfg.Keeper})
+	methods := &service{gate: &s.gate, keeper: s.gate.cfg.Keeper}
+	keeperpb.RegisterKeeperServer(server, methods)
+	keeperpb.RegisterPeersServer(server, methods)
 	defer server.Stop()
 	defer context.AfterFunc(ctx, server.Stop)()
 	if err := server.Serve(listener); ctx.Err() == nil {
@@ -95,9 +97,10 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	return nil
 }
 
-// service implements the gRPC service Keeper.
+// service implements the gRPC services Keeper and Peers.
 type service struct {
 	keeperpb.UnimplementedKeeperServer
+	keeperpb.UnimplementedPeersServer
 	gate   *gate
 	keeper Keeper
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"regexp"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -25,6 +26,11 @@ const Level = 6
 func ForLevel(t fence.Task, level uint32) fence.Task {
 	if level < 6 {
 		t.BreakGlass = false
+		t.FailoverAfter = 0
+		t.Members = slices.Clone(t.Members)
+		for i := range t.Members {
+			t.Members[i].Keeper = ""
+		}
 	}
 	if level < 5 {
 		t.Planned, t.Maintenance, t.Urgent = false, time.Time{}, false
@@ -92,11 +98,19 @@ func (c Content) validate() error {
 		if !label.MatchString(m.Name) || i > 0 && m.Name <= t.Members[i-1].Name {
 			return fmt.Errorf("members[%d].name: %.80q must be a DNS label, and sort after the name before it", i, m.Name)
 		}
-		if _, _, err := net.SplitHostPort(m.Address); err != nil || len(m.Address) > maxText || !address.MatchString(m.Address) {
+		if m.Keeper != "" && !isAddress(m.Keeper) {
+			return fmt.Errorf("members[%d].keeper: %.80q must be host:port in lower case", i, m.Keeper)
+		}
+		if !isAddress(m.Address) {
 			return fmt.Errorf("members[%d].address: %.80q must be host:port in lower case", i, m.Address)
 		}
 	}
 	return nil
+}
+
+func isAddress(text string) bool {
+	_, _, err := net.SplitHostPort(text)
+	return err == nil && len(text) <= maxText && address.MatchString(text)
 }
 
 // encode returns the canonical bytes of the content.
@@ -109,13 +123,13 @@ func (c Content) encode() ([]byte, error) {
 		Nonce: c.Nonce, Revision: c.Revision, Store: o.Store, Self: t.Self, Action: o.Action.String(), Target: o.Member, Token: o.Token,
 		Switchover: o.Switchover, SwitchoverUid: o.UID, Step: uint32(o.Step), Position: encodePosition(o.Position),
 		Driver: t.Driver, Acknowledgements: uint32(t.Acknowledgements), HoldsPermit: t.HoldsPermit, Planned: t.Planned, Urgent: t.Urgent,
-		BreakGlass: t.BreakGlass,
+		BreakGlass: t.BreakGlass, FailoverAfterMs: uint32(t.FailoverAfter.Milliseconds()),
 	}
 	if !t.Maintenance.IsZero() {
 		message.MaintenanceUnix = t.Maintenance.Unix()
 	}
 	for _, m := range t.Members {
-		message.Members = append(message.Members, &keeperpb.Member{Name: m.Name, Address: m.Address})
+		message.Members = append(message.Members, &keeperpb.Member{Name: m.Name, Address: m.Address, Keeper: m.Keeper})
 	}
 	return proto.MarshalOptions{Deterministic: true}.Marshal(message)
 }
@@ -142,12 +156,13 @@ func Read(signed *keeperpb.SignedTask) (Content, error) {
 		},
 		Self: m.GetSelf(), Driver: m.GetDriver(), Acknowledgements: int(m.GetAcknowledgements()), HoldsPermit: m.GetHoldsPermit(),
 		Planned: m.GetPlanned(), Urgent: m.GetUrgent(), BreakGlass: m.GetBreakGlass(),
+		FailoverAfter: time.Duration(m.GetFailoverAfterMs()) * time.Millisecond,
 	}}
 	if since := m.GetMaintenanceUnix(); since != 0 {
 		c.Task.Maintenance = time.Unix(since, 0).UTC()
 	}
 	for _, member := range m.GetMembers() {
-		c.Task.Members = append(c.Task.Members, fence.Member{Name: member.GetName(), Address: member.GetAddress()})
+		c.Task.Members = append(c.Task.Members, fence.Member{Name: member.GetName(), Address: member.GetAddress(), Keeper: member.GetKeeper()})
 	}
 	canonical, err := c.encode()
 	if err != nil {

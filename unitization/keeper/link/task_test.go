@@ -85,7 +85,7 @@ func FuzzRead(f *testing.F) {
 func TestATaskHasOnlyTheFieldsOfItsLevel(t *testing.T) {
 	whole := sampleContent()
 	whole.Task.Planned, whole.Task.Maintenance, whole.Task.Urgent = true, time.Unix(1800000000, 0).UTC(), true
-	whole.Task.BreakGlass = true
+	whole.Task.BreakGlass, whole.Task.FailoverAfter = true, time.Minute
 	fields := new(keeperpb.Task).ProtoReflect().Descriptor().Fields().Len()
 	for level, want := range map[uint32]int{0: 15, 4: 15, 5: 18, Level: fields, Level + 1: fields} {
 		c := whole

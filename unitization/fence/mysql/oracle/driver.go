@@ -34,6 +34,7 @@ const (
 // Driver drives one member.
 type Driver struct {
 	config mysql.Config
+	pings  family.Probe
 	site   fence.Site
 	allow  outbound.AllowList
 

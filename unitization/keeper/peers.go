@@ -1,0 +1,191 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"pentad.dev/pentad/process/backoff"
+	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/keeper/link"
+)
+
+// peerEvery is the pause between two calls of another member, and peerLimit how long a call waits for an answer.
+const (
+	peerEvery = 500 * time.Millisecond
+	peerLimit = 2 * time.Second
+)
+
+// peerClient is the part of a link.Client that one keeper uses to call another.
+type peerClient interface {
+	Promise(ctx context.Context, token uint64, ping bool) error
+	Close()
+}
+
+// peer is another member of the store. The member's lock guards its silences.
+type peer struct {
+	fence.Member
+	keeper, database silence
+	// promises says that its keeper has accepted a recent call. Otherwise problem says why not.
+	promises bool
+	problem  error
+}
+
+// silence measures how long calls have gone unanswered. Only failed calls add to it, and each adds a limited time. So a
+// keeper that was paused itself doesn't take the others for dead.
+type silence struct {
+	lasted time.Duration
+	last   time.Time
+}
+
+func (s *silence) note(answered bool, began, now time.Time) {
+	if answered {
+		*s = silence{}
+		return
+	}
+
+	if !s.last.IsZero() {
+		began = s.last
+	}
+	s.lasted += min(now.Sub(began), peerEvery+peerLimit)
+	s.last = now
+}
+
+// watchPeers keeps in contact with the other members of the Task in force, until ctx ends.
+func (m *member) watchPeers(ctx context.Context) {
+	for ctx.Err() == nil {
+		list, changed := m.peerList()
+		calling, stop := context.WithCancel(ctx)
+
+		var callers sync.WaitGroup
+		var peers []*peer
+		for _, other := range list {
+			p := &peer{Member: other, problem: errors.New("it has not answered yet")}
+			peers = append(peers, p)
+			callers.Go(func() { m.callKeeper(calling, p) })
+			callers.Go(func() { m.callDatabase(calling, p) })
+		}
+		m.change(func() { m.peers = peers })
+
+		for now := list; ctx.Err() == nil && slices.Equal(now, list); now, changed = m.peerList() {
+			select {
+			case <-ctx.Done():
+			case <-changed:
+			}
+		}
+		stop()
+		callers.Wait()
+	}
+}
+
+func (m *member) peerList() ([]fence.Member, <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return peersOf(m.core.task), m.changed
+}
+
+// callKeeper pings another keeper. While the permits of an open primary are late, it asks for promises instead.
+func (m *member) callKeeper(ctx context.Context, p *peer) {
+	client, err := m.dialPeer(p.Member)
+	if err != nil {
+		m.change(func() { p.problem = err })
+		return
+	}
+	defer client.Close()
+
+	for ctx.Err() == nil {
+		token, in, wanted := m.permits.promiseDue(p.Member)
+		asks := wanted && in <= 0
+
+		began, asked := time.Now(), m.permits.clock.Now()
+		call, cancel := context.WithTimeout(ctx, peerLimit)
+		err := client.Promise(call, token, !asks)
+		cancel()
+
+		if asks && err == nil {
+			m.permits.promised(p.Member, token, asked)
+		}
+		m.change(func() {
+			refused := errors.Is(err, link.ErrRefused)
+			p.keeper.note(err == nil || refused, began, time.Now())
+			p.problem = err
+			p.promises = err == nil || p.promises && !refused && p.keeper.lasted < fence.PromiseLasts
+		})
+
+		pause := peerEvery
+		if wanted && !asks {
+			pause = min(pause, in-time.Since(began))
+		}
+		backoff.Sleep(ctx, pause)
+	}
+}
+
+// callDatabase pings the database of another member while a failover depends on it.
+func (m *member) callDatabase(ctx context.Context, p *peer) {
+	prober, able := m.db.(fence.Prober)
+
+	for able && backoff.Sleep(ctx, peerEvery) {
+		var watches bool
+		m.change(func() { watches = watchesPeer(m.core.task, p.Name) })
+
+		var err error
+		began := time.Now()
+		if watches {
+			err = prober.Ping(ctx, p.Member)
+		}
+		m.change(func() { p.database.note(err == nil || errors.Is(err, fence.ErrInconclusive), began, time.Now()) })
+	}
+}
+
+// watchesPeer reports whether the death of another member matters: the primary's, or the only standby's in a pair.
+func watchesPeer(t *fence.Task, name string) bool {
+	if t == nil || t.FailoverAfter == 0 || !opens(t.Order.Action) {
+		return false
+	}
+	return t.Order.Member == name || len(t.Members) == 2 && t.Acknowledgements > 0
+}
+
+// peerChecks returns the checks promises and unreachable.
+func peerChecks(t *fence.Task, peers []*peer) (checks []fence.Check) {
+	var problems []string
+	for _, p := range peers {
+		if !p.promises {
+			problems = append(problems, fmt.Sprintf("%s: %v", p.Name, p.problem))
+		}
+
+		// A primary whose keeper answers may be restarting. That keeper decides whether it has failed.
+		silent := p.database.lasted
+		if t.Order.Member == p.Name {
+			silent = min(silent, p.keeper.lasted)
+		}
+		if watchesPeer(t, p.Name) && silent >= t.FailoverAfter {
+			checks = append(checks, fence.Check{
+				Name:    fence.CheckUnreachable,
+				Light:   fence.Yellow,
+				Finding: fmt.Sprintf("the member in %s has not answered for %s", p.Name, silent.Round(time.Second)),
+				Remedy:  "check its machine, and the network between the two members",
+			})
+		}
+	}
+
+	switch {
+	case len(problems) > 0:
+		return append(checks, fence.Check{
+			Name:    fence.CheckPromises,
+			Light:   fence.Yellow,
+			Finding: "as the primary, it would close while Pentad's servers are down: " + strings.Join(problems, "; "),
+			Remedy:  "run this release in all keepers, and let them reach each other at the addresses in the Store",
+		})
+	case len(peers) > 0:
+		return append(checks, fence.Check{
+			Name:    fence.CheckPromises,
+			Light:   fence.Green,
+			Finding: "it reaches all other keepers, so as the primary it would stay open while Pentad's servers are down",
+		})
+	}
+	return nil
+}
