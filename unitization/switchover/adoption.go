@@ -26,6 +26,10 @@ type Adoption struct {
 	Unconfirmed bool `json:",omitempty"`
 	// AloneUnder is the token under which the primary's commits were seen not to wait, until they are seen to wait again.
 	AloneUnder uint64 `json:",omitempty"`
+	// Newcomers lists the members that were added or edited since the primary last obeyed the present spec, sorted.
+	Newcomers []string `json:",omitempty"`
+	// Elastic is the elastic member. It joins without a new Version, so no observation shows that the primary knows it.
+	Elastic string `json:",omitempty"`
 }
 
 type (
@@ -36,6 +40,9 @@ type (
 		Keepers, Provable bool
 		// Edited lists the members whose entries in the spec have changed.
 		Edited []string
+		// Added lists the members that spec.members did not have before. Elastic is the elastic member, or empty.
+		Added   []string
+		Elastic string
 	}
 
 	// MemberObserved says what a member did under a version of its store's spec. A false field says nothing.
@@ -59,6 +66,8 @@ func (s *Store) PrimaryKnown() bool { return s.Adoption == nil || s.Adoption.Pri
 func (s *Store) PermitCloses() bool {
 	switch {
 	case !s.HoldsPermit || !s.PrimaryKnown() || s.mayIgnorePermit(s.Primary):
+		return false
+	case !s.promisesEndBy(func(string) bool { return true }):
 		return false
 	case !s.Restored:
 		return true
@@ -100,7 +109,7 @@ func (d *draft) permitEnded(sw *Switchover, move StoreMove) bool {
 	if store.Restored && store.Adoption != nil && (!store.Guaranteed() || move.WithoutStandby) {
 		return false
 	}
-	return sw.WaitedOut && store.PermitCloses()
+	return sw.WaitedOut && store.PermitCloses() && store.promisesEnded(sw.Reports[move.Store])
 }
 
 // editAdoption changes a copy of a store's Adoption, if it has one. The store must be a draft's own copy.
@@ -146,6 +155,8 @@ func (d *draft) adoptStore(e AdoptStore) []Problem {
 	store.editAdoption(func(a *Adoption) {
 		a.Version = e.Version
 		a.Keepers = e.Keepers
+		a.Elastic = e.Elastic
+		a.addNewcomers(store.Members, slices.Concat(e.Edited, e.Added))
 		a.forgetHolders(func(member string) bool { return slices.Contains(e.Edited, member) })
 	})
 
@@ -182,8 +193,8 @@ func (d *draft) memberObserved(e MemberObserved) []Problem {
 	}
 
 	primary := e.Member == store.Primary
-	if e.Open && primary && !store.PrimaryKnown() {
-		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.PrimarySeen = true })
+	if e.Open && primary && (!store.PrimaryKnown() || len(store.Adoption.Newcomers) > 0) {
+		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.PrimarySeen, a.Newcomers = true, nil })
 	}
 	if e.HoldsPermit && store.needsPermit(e.Member) && store.mayIgnorePermit(e.Member) {
 		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.Holders = put(a.Holders, e.Member, e.Token) })
@@ -230,6 +241,7 @@ func (s *Store) notePromotion() {
 	s.editAdoption(func(a *Adoption) {
 		a.PrimarySeen = true
 		a.Unconfirmed = false
+		a.Newcomers = nil
 
 		if a.Keepers && s.needsPermit(s.Primary) {
 			a.Holders = put(a.Holders, s.Primary, s.Token)

@@ -42,6 +42,21 @@ func (d *draft) resync(e Resync) []Problem {
 	return nil
 }
 
+func (RequireProof) event() {}
+
+// requireProof replaces an observation of the primary's own settings by the proof of STORE-47.
+func (d *draft) requireProof(e RequireProof) []Problem {
+	store := d.Stores[e.Store]
+	if store == nil || store.Order != nil && store.Order.Action == Open || !store.Guaranteed() && !store.AwaitsConfirmation() {
+		return nil
+	}
+
+	store = d.editStore(e.Store)
+	store.setConfirmed(true)
+	store.Degraded = "failover was armed, and the primary has not proved yet that its standbys have all writes"
+	return nil
+}
+
 // Proves reports whether a member's report ends the degradation of a store.
 func (s *Store) Proves(member, uid string, r Report) bool {
 	o := s.Order

@@ -35,6 +35,8 @@ type (
 		Store string
 		Token uint64
 	}
+	// RequireProof degrades a synchronous store until a Resync, unless an order to open has proved its guarantee.
+	RequireProof struct{ Store string }
 	// RetireStore removes a store that no switchover moves.
 	RetireStore struct{ Store string }
 	// Declare creates a switchover in PhasePlanned. Plan was made from Request and the present state.

@@ -114,6 +114,9 @@ func (s State) lacksPrimary(sw *Switchover, move StoreMove, store *Store) string
 	case store.HoldsPermit && !store.PermitCloses():
 		return "the old primary " + move.Primary + " (it is not known to hold a permit: restart its agent, or make sure that it is " +
 			"powered off, and confirm it in spec.oldPrimaries of another Disaster)"
+	case store.HoldsPermit && len(sw.Reports[move.Store]) > 0 && !store.promisesEnded(sw.Reports[move.Store]):
+		return "the old primary " + move.Primary + ", or a member that it knows (the fenced members are new, so the others may keep it " +
+			"open: bring one back, or make sure that the primary is powered off, and confirm it in spec.oldPrimaries of another Disaster)"
 	case store.HoldsPermit:
 		return "the old primary " + move.Primary + ", or the end of its permit"
 	}

@@ -40,6 +40,8 @@ func (d *draft) do(e Event) []Problem {
 		return d.memberObserved(e)
 	case Resync:
 		return d.resync(e)
+	case RequireProof:
+		return d.requireProof(e)
 	case RetireStore:
 		return d.retireStore(e)
 	case OpenSession:

@@ -36,7 +36,9 @@ func (s State) Found() (stores map[string]bool) {
 func (d *draft) found(name string) (target, why string) {
 	store, r := d.Stores[name], d.recovery(name)
 	silent := silentMembers(store.Members, r.Reports)
-	majority := store.Guaranteed() && store.PermitCloses() || store.quorumCloses() || d.broken.has(brokenFoundByMajority)
+	tooFew := 2*len(r.Reports) <= len(store.Members)
+	byPermit := store.Guaranteed() && store.PermitCloses() && (tooFew || store.promisesEnded(r.Reports))
+	majority := byPermit || store.quorumCloses() || d.broken.has(brokenFoundByMajority)
 	switch {
 	case d.broken.has(brokenFoundUnfenced):
 		return store.Primary, ""
@@ -44,7 +46,7 @@ func (d *draft) found(name string) (target, why string) {
 	case !majority:
 		return "", fmt.Sprintf("it waits until %s reported that it is closed, since it may have been the primary",
 			list(silent))
-	case 2*len(r.Reports) <= len(store.Members):
+	case tooFew:
 		return "", fmt.Sprintf("it waits until a majority of the members has reported that they are closed; no report from %s",
 			list(silent))
 	}
