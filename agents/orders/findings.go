@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -18,6 +19,9 @@ const (
 	// findingsEvery is the longest time between two calls for findings, and findingsTimeout limits each call.
 	findingsEvery   = 2 * time.Second
 	findingsTimeout = 5 * time.Second
+	// urgentEvery and urgentTimeout replace them for a store with automatic failover.
+	urgentEvery   = 500 * time.Millisecond
+	urgentTimeout = 3 * time.Second
 	// findingsPause is the shortest time between two calls, so that quick steps share one call.
 	findingsPause = 250 * time.Millisecond
 	// noticeable is the change of a lag or of a clock's offset that is written at once.
@@ -31,6 +35,7 @@ type findings struct {
 	report        func(string, *modelpb.StoreFindings) error
 	log           *slog.Logger
 	wake          chan struct{}
+	urgent        atomic.Bool
 
 	// last is the last answer of the keeper. written is the record in the feed, and writtenAt the time of that write. Only run uses them.
 	last, written *modelpb.StoreFindings
@@ -49,6 +54,7 @@ func (f *findings) refresh() {
 func (f *findings) run(ctx context.Context) {
 	for {
 		f.update(ctx)
+		every, _ := f.pace()
 		select {
 		case <-ctx.Done():
 			return
@@ -58,14 +64,22 @@ func (f *findings) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-f.wake:
-		case <-time.After(findingsEvery - findingsPause - rand.N(findingsPause)): // the jitter spreads the members of a cluster
+		case <-time.After(every - findingsPause - rand.N(findingsPause)): // the jitter spreads the members of a cluster
 		}
 	}
 }
 
+func (f *findings) pace() (every, timeout time.Duration) {
+	if f.urgent.Load() {
+		return urgentEvery, urgentTimeout
+	}
+	return findingsEvery, findingsTimeout
+}
+
 // update asks the keeper once, and writes the record if it has news or is getting old.
 func (f *findings) update(ctx context.Context) {
-	call, cancel := context.WithTimeout(ctx, findingsTimeout)
+	_, timeout := f.pace()
+	call, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	found, err := f.fetch(call)
 	if ctx.Err() != nil {

@@ -35,6 +35,7 @@ type storeIntent struct {
 	// order is nil if the store has no StoreOrder.
 	order *fence.Order
 	at    feed.Position
+	level string
 }
 
 // sameLife reports whether the Store was neither declared anew nor restored between two states of the intent.
@@ -78,10 +79,12 @@ func (k *keeper) see(intent storeIntent) {
 	case !intent.sameLife(k.intent):
 		k.task = nil
 	case intent.store.Generation != k.intent.store.Generation: // two edits may have cancelled each other
+	case intent.level != k.intent.level && intent.store.Spec.HoldsPermit: // the task may get further fields
 	case reflect.DeepEqual(intent.order, k.intent.order) && reflect.DeepEqual(intent.store.Spec, k.intent.store.Spec):
 		return
 	}
 	k.intent = intent
+	k.findings.urgent.Store(intent.store.Spec.Failover != nil)
 	order := intent.order
 	switch {
 	case k.task != nil && k.task.Revision >= intent.at.Seq:

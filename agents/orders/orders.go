@@ -74,6 +74,8 @@ type Orders struct {
 	members map[string]*member
 	// problems are the errors of records that can't be used, by kind and name.
 	problems map[string]string
+	// level is the encoded level of the estate.
+	level string
 }
 
 // New returns an error if the configuration is wrong.
@@ -114,6 +116,12 @@ func (o *Orders) take(ctx context.Context, batch feed.Batch) {
 		clear(o.problems)
 	}
 	for _, r := range batch.Records {
+		if r.Kind == model.KindLevel {
+			o.level = string(r.Value)
+			for name := range o.members {
+				concerned[name] = true
+			}
+		}
 		if r.Kind != v1alpha1.KindStore && r.Kind != model.KindStoreOrder {
 			continue
 		}
@@ -190,7 +198,7 @@ func (o *Orders) update(ctx context.Context, store string, at feed.Position) {
 		}
 		o.members[store] = running
 	}
-	running.see(storeIntent{store: o.stores[store], order: orderOf(o.orders[store]), at: at})
+	running.see(storeIntent{store: o.stores[store], order: orderOf(o.orders[store]), at: at, level: o.level})
 }
 
 // stop stops all members.

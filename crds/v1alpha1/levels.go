@@ -44,6 +44,7 @@ var lateFields = map[string][]lateField{
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
 	},
 	KindStore: {
+		{FailoverLevel, "spec.failover", func(o Object) bool { return o.(*Store).Spec.Failover != nil }},
 		{5, "spec.shadow", func(o Object) bool { return o.(*Store).Spec.Shadow != nil }},
 		{5, "spec.maintenance", func(o Object) bool { return len(o.(*Store).Spec.Maintenance) > 0 }},
 		{5, "spec.elasticMember", func(o Object) bool { return o.(*Store).Spec.ElasticMember != nil }},

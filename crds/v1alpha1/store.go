@@ -72,6 +72,10 @@ type StoreSpec struct {
 	// shadow declares that the store's applications send the writes of load tests to another database. Without it, guards refuse such writes.
 	// +optional
 	Shadow *StoreShadow `json:"shadow,omitempty"`
+	// failover lets Pentad replace a failed primary without a person, after "pentad store arm". It needs holdsPermit, and
+	// the driver postgres or mysql.
+	// +optional
+	Failover *StoreFailover `json:"failover,omitempty"`
 }
 
 // StoreMember is one copy of a store. It must name exactly one driver, and all members must name the same one.
@@ -170,6 +174,13 @@ type StoreStatus struct {
 	// elasticJoined says that a TrafficShift has made spec.elasticMember a full member.
 	// +optional
 	ElasticJoined bool `json:"elasticJoined,omitempty"`
+	// failover is the state of spec.failover.
+	// +optional
+	Failover *FailoverStatus `json:"failover,omitempty"`
+	// approvals lists who has approved spec.failover, if the Estate asks for two people.
+	// +optional
+	// +listType=atomic
+	Approvals []Approval `json:"approvals,omitempty"`
 	// conditions has Ready and Writable. It also has MembersObey after the driver of a member first failed, and PrecheckPasses if
 	// the members have keepers, and KeepersInCharge after the first maintenance.
 	// +optional

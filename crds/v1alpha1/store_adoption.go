@@ -25,3 +25,8 @@ func (s *Store) ClosesUnreached() bool {
 	byPermit := s.Spec.HoldsPermit && s.Spec.MaintenanceOf(s.Status.Primary) == nil
 	return s.Status.Unproven == "" && (byPermit || s.Spec.Driver() == DriverQuorum)
 }
+
+// Promises reports whether the other members can keep the primary open while no server grants it a permit.
+func (s *Store) Promises(lookup Lookup) bool {
+	return s.Spec.HoldsPermit && s.Spec.HasKeepers() && len(s.Spec.Members) > 1 && EstateLevel(lookup) >= FailoverLevel
+}

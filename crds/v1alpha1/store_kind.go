@@ -55,6 +55,7 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 
 	Ready:    func(s *Store) readiness { return ifWritable(s.Status.Conditions, storeReady(s)) },
 	Reported: []string{ConditionMembersObey, ConditionPrecheckPasses, ConditionKeepersInCharge, ConditionWritable},
+	Actions:  map[string]func() runtime.Object{StoreApprove: newStoreDecision, StoreRevoke: newStoreDecision},
 
 	Scope: (*Scope).addStore,
 
@@ -101,6 +102,9 @@ var storeKind = &description[*Store, StoreSpec, StoreStatus]{
 func DefaultStore(store *Store) {
 	if store.Spec.Replication == "" {
 		store.Spec.Replication = ReplicationAsynchronous
+	}
+	if f := store.Spec.Failover; f != nil {
+		defaultDuration(&f.After, DefaultFailoverAfter)
 	}
 	for i := range store.Spec.Members {
 		if webhook := store.Spec.Members[i].Webhook; webhook != nil && webhook.Timeout == nil {

@@ -39,7 +39,7 @@ func validatePermitHeld(store *Store, lookup Lookup) field.ErrorList {
 			if !unit.HasStore(store.Name) {
 				continue
 			}
-			if why := unfit(store, &unitization.Spec); why != "" {
+			if why := unfit(store, &unitization.Spec, lookup); why != "" {
 				return field.ErrorList{field.Invalid(path, store.Spec.HoldsPermit, fmt.Sprintf(
 					"unit %q of unitization %q has its data here, and %s", unit.Name, unitization.Name, why))}
 			}
@@ -49,11 +49,11 @@ func validatePermitHeld(store *Store, lookup Lookup) field.ErrorList {
 }
 
 // unfit returns the reason why a store doesn't suit the isolation of its units, or an empty string.
-func unfit(store *Store, spec *UnitizationSpec) string {
+func unfit(store *Store, spec *UnitizationSpec, lookup Lookup) string {
 	switch {
 	case spec.Isolation == IsolationStop && !spec.Guard && !store.Spec.HoldsPermit:
 		return "isolation Stop without guard needs a store with holdsPermit: nothing else stops the unit when its permits end"
-	case spec.Isolation == IsolationKeep && store.Spec.HoldsPermit:
+	case spec.Isolation == IsolationKeep && store.Spec.HoldsPermit && !store.Promises(lookup):
 		return "isolation Keep needs a store without holdsPermit: the unit would go on, and its store would not"
 	}
 	return ""

@@ -39,7 +39,11 @@ func ValidateStore(store *Store) field.ErrorList {
 	if len(errs) > 0 {
 		return errs
 	}
-	return append(validateGuarantees(spec, &store.Spec), validateMaintenance(spec.Child("maintenance"), store)...)
+	return slices.Concat(
+		validateGuarantees(spec, &store.Spec),
+		validateMaintenance(spec.Child("maintenance"), store),
+		validateStoreFailover(spec.Child("failover"), store),
+	)
 }
 
 func validateMembers(path *field.Path, members []StoreMember) field.ErrorList {

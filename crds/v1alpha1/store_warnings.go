@@ -18,7 +18,10 @@ func (s *StoreSpec) CanRunWithoutStandby() bool {
 // storeWarnings warns about a store that survives no failure by itself, and about an edit that takes effect later. old may be nil.
 func storeWarnings(store, old *Store) (all []string) {
 	spec := &store.Spec
-	if spec.NeedsAllMembers() {
+	if spec.Failover != nil && (old == nil || old.Spec.FailoverHash() != spec.FailoverHash()) {
+		all = append(all, "spec.failover: no failover runs until you approve these terms with `pentad store arm "+store.Name+"`")
+	}
+	if spec.NeedsAllMembers() && (spec.Failover == nil || !spec.Failover.WithoutStandby) {
 		remedy := "add a member"
 		if spec.CanRunWithoutStandby() {
 			remedy += ", or be ready to go on with a Disaster that has spec.withoutStandby (docs/guides/connect/stores/pairs.md)"

@@ -188,7 +188,8 @@ type Isolation string
 const (
 	// IsolationStop refuses writes. It needs guards, or stores that hold permits.
 	IsolationStop Isolation = "Stop"
-	// IsolationKeep goes on. It is only for units whose stores can always be fenced without permits.
+	// IsolationKeep goes on. It is only for units whose stores can always be fenced: without permits, or with permits
+	// under keepers and with at least two members.
 	IsolationKeep Isolation = "Keep"
 )
 

@@ -100,7 +100,7 @@ func validateUnitStore(path *field.Path, name string, spec *UnitizationSpec, oth
 		return field.ErrorList{duplicate(path, name, fmt.Sprintf(
 			"units of unitization %q have their data there, and a store belongs to one Unitization", other))}
 	}
-	if why := unfit(store, spec); why != "" {
+	if why := unfit(store, spec, lookup); why != "" {
 		return field.ErrorList{field.Invalid(path, name, why)}
 	}
 	return nil

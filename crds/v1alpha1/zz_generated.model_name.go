@@ -316,6 +316,11 @@ func (in Expiry) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in FailoverStatus) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.FailoverStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in FailoverTier) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.FailoverTier"
 }
@@ -883,6 +888,16 @@ func (in StepStatus) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Store) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.Store"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in StoreDecision) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.StoreDecision"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in StoreFailover) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.StoreFailover"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -178,6 +178,9 @@ func (e *entry) storeStatus(errs field.ErrorList, stored, next *Object, created 
 	}
 	next.Value = setStatus(next.Value, v1alpha1.Describe(next.Kind).StatusOf(next.decoded))
 	e.affect(next, stored.decoded)
+	if behaviourOf(next.Kind).status != nil { // the step may have changed the ownership that the status shows
+		next = e.written(next)
+	}
 	e.statusUpdates = append(e.statusUpdates, next)
 	result := e.finish(e.validateSizes(append([]*Object{next}, created...)), nil, nil)
 	if result.OK {

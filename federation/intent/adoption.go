@@ -30,6 +30,11 @@ func (e *entry) declareAndAdopt(o v1alpha1.Object, current *Object) field.ErrorL
 				event.Edited = append(event.Edited, was.Center)
 			}
 		}
+		for _, now := range store.Spec.Members {
+			if !slices.ContainsFunc(old.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Center == now.Center }) {
+				event.Added = append(event.Added, now.Center)
+			}
+		}
 	}
 	return e.advance(event)
 }

@@ -24,10 +24,12 @@ const (
 	degradedLevel = 5
 )
 
-// declare updates the ownership with what an object declares, or lets the rules of a kind that acts admit it.
+// declare lets the rules of a kind that acts admit an object, and updates the ownership with what the object declares.
 func (e *entry) declare(object, current *Object) field.ErrorList {
 	if k := e.f.acting(object.Kind); k != nil {
-		return k.Admit(e.view(), object.decoded, current.Declared(), e.at)
+		if errs := k.Admit(e.view(), object.decoded, current.Declared(), e.at); len(errs) > 0 {
+			return errs
+		}
 	}
 	if declare := behaviourOf(object.Kind).declare; declare != nil {
 		return declare(e, object.decoded, current)

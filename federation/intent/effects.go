@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/unitization/switchover"
 )
 
 // affect adds to the entry what the change of an object that acts does to other objects.
@@ -31,6 +32,9 @@ func (e *entry) affect(object *Object, old v1alpha1.Object) {
 		store := *stored.decoded.(*v1alpha1.Store)
 		store.Status.ElasticJoined = effects.Joins[name] // the stored status follows from the ownership
 		e.advance(declareStore(&store, e.state.members.level))
+	}
+	for _, name := range effects.Proofs {
+		e.advance(switchover.RequireProof{Store: name}) // it is never refused
 	}
 	for _, changed := range effects.Statuses {
 		stored, _ := e.state.get(v1alpha1.KindOf(changed), changed.GetName())

@@ -9,7 +9,7 @@ import (
 
 // behaviour is what the state machine does with the objects of a kind, beyond their description in crds/v1alpha1. It
 // says how they take part in the ownership of shards and stores, and how their status shows it. A nil function does
-// nothing. A kind without such behaviour has no entry in behaviours, and neither has a kind that acts (acting.go).
+// nothing. A kind without such behaviour has no entry in behaviours. Of the kinds that act (acting.go), only Store has one.
 type behaviour struct {
 	kind string
 	// status returns a copy of an object with its present status, and that status. It must be set for exactly those

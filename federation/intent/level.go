@@ -52,9 +52,9 @@ func levelOf(command *intentpb.Command) uint32 {
 	case *intentpb.Command_StepShift, *intentpb.Command_DecideShift:
 		return v1alpha1.ShiftsLevel
 	case *intentpb.Command_UpdateStatus:
-		return max(contract.Level, v1alpha1.LevelOfKind(o.UpdateStatus.GetKind()))
+		return actsFrom(o.UpdateStatus.GetKind())
 	case *intentpb.Command_Act:
-		return max(contract.Level, v1alpha1.LevelOfKind(o.Act.GetKind()))
+		return actsFrom(o.Act.GetKind())
 	case *intentpb.Command_SetMeasured:
 		if slices.ContainsFunc(o.SetMeasured.GetMeasurements(), (*intentpb.Measurement).GetByWebhook) {
 			return model.WebhookFindingsLevel
@@ -80,6 +80,14 @@ func levelOf(command *intentpb.Command) uint32 {
 	}
 	kind, _ := subject(command)
 	return v1alpha1.LevelOfKind(kind)
+}
+
+// actsFrom returns the lowest level at which a kind makes steps and takes actions.
+func actsFrom(kind string) uint32 {
+	if kind == v1alpha1.KindStore {
+		return v1alpha1.FailoverLevel
+	}
+	return max(contract.Level, v1alpha1.LevelOfKind(kind))
 }
 
 // beyond returns which part of a command needs more than a level, or nil. To save time, it decodes the object only

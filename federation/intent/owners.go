@@ -141,7 +141,7 @@ type dependent struct {
 // if one of those can't be deleted. remaining is the state without the objects that are deleted so far.
 func (e *entry) findDependents(owner *Object, remaining *state) (errs field.ErrorList) {
 	rules := e.f.acting(owner.Kind)
-	if rules == nil || e.state.members.level < contract.Level {
+	if rules == nil || e.state.members.level < actsFrom(owner.Kind) {
 		return nil
 	}
 	uid := owner.decoded.GetUID()

@@ -126,6 +126,7 @@ func (e *entry) written(object *Object) *Object {
 
 func storeStatus(o *v1alpha1.Store, s *switchover.Store) v1alpha1.StoreStatus {
 	status := v1alpha1.StoreStatus{ObservedGeneration: o.Generation, Conditions: o.Status.Conditions}
+	status.Failover, status.Approvals = o.Status.Failover, o.Status.Approvals
 	if s == nil {
 		return status
 	}

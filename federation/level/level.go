@@ -51,6 +51,8 @@
 //   - Between processes: keepers state their level, and get the later fields of signed tasks only then.
 //
 // Level 6 adds:
+//   - Store: spec.failover, its status, and the actions approve and revoke. Signed tasks name the keepers of all members, which then
+//     give promises to their primary. A Unitization with isolation Keep may have such a store.
 //   - Store.status: unproven. Fences, restores and triggers rely only on a primary, a permit and replication that were observed.
 //   - The command StoreReports carries these observations. Agents send StoreReport.observed at every level, so that doctor can name the
 //     triggers that level 6 would disarm; earlier servers ignore the field.

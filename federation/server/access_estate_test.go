@@ -76,6 +76,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	for _, route := range routes.All() {
 		pattern := route.Pattern
 		for _, kind := range controllers.All() {
+			if rightsOfRoutes[pattern] != "" {
+				break
+			}
 			pattern = strings.Replace(pattern, "GET /v1/"+v1alpha1.Describe(kind.Name).Called().Plural, "GET /v1/PLURAL", 1)
 		}
 

@@ -26,6 +26,7 @@ const (
 	checkDrill     = "drill"         // the primary has moved recently
 	checkElastic   = "elastic"       // an elastic member that has not joined follows the primary
 	checkProof     = "proof"         // a Disaster can prove that the old primary is closed
+	checkFailover  = "failover"      // an automatic failover would run if the primary failed now
 )
 
 const (

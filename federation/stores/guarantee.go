@@ -35,7 +35,7 @@ func (c checker) obeys(m Member) bool {
 func (c checker) following() []string {
 	return c.centers(func(m Member) bool {
 		return m.Center != c.primary.Center && m.state() == answers.MemberClosed && c.obeys(m) && isGreen(m.Findings, fence.CheckRole) &&
-			m.lag().Age <= caughtUpWithin && len(c.differences(m)) == 0
+			!isRed(m.Findings, fence.CheckFailed) && m.lag().Age <= caughtUpWithin && len(c.differences(m)) == 0
 	})
 }
 
@@ -84,7 +84,9 @@ func (c checker) enoughMembers() []answers.StoreCheck {
 		remedy = repair + ": writes stop if one more member fails"
 	case ready == needed:
 		remedy = "add a member: writes stop when any one fails"
-		if c.Store.Spec.CanRunWithoutStandby() {
+		if f := c.Store.Spec.Failover; f != nil && f.WithoutStandby {
+			remedy += ", until a failover goes on without it"
+		} else if c.Store.Spec.CanRunWithoutStandby() {
 			remedy += ", until a Disaster with spec.withoutStandby goes on without it"
 		}
 	default:

@@ -27,11 +27,14 @@ func Outage(e Evidence) *answers.Outage {
 	}
 	o := &answers.Outage{Reason: answers.OutagePrimary, Message: "the primary in " + c.primary.Center, Remedy: see + OrMove(e, nil)}
 	setting, refuses := notGreenCheck(c.primary.Findings, fence.CheckWrites)
+	failure, failed := c.primary.reports(fence.CheckFailed)
 	switch state := c.primary.state(); {
 	case state != answers.MemberOpen && e.Store.Spec.MaintenanceOf(c.primary.Center) != nil:
 		o.Message, o.Unknown, o.Remedy = o.Message+" is in maintenance", state == answers.MemberUnknown, "end the maintenance: see `pentad store maintenance`"
 	case state == answers.MemberUnknown:
 		o.Message, o.Unknown = o.Message+" has no current findings from its keeper", true
+	case failed:
+		o.Message += " has failed: " + failure
 	case state == answers.MemberDown:
 		o.Message += " doesn't answer"
 	case state == answers.MemberClosed:

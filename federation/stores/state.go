@@ -19,7 +19,7 @@ func State(e Evidence) answers.Store {
 		State: string(s.Status.State), Primary: s.Status.Primary, Token: s.Status.Token, Switchover: s.Status.Switchover, Degraded: s.Status.Degraded,
 	}
 	if s.Spec.HasKeepers() {
-		state.Checks = sorted(checker{Evidence: e, primary: e.member(s.Status.Primary)}.standingChecks())
+		state.Checks = sorted(append(failoverCheck(s), checker{Evidence: e, primary: e.member(s.Status.Primary)}.standingChecks()...))
 		state.Light = worst(state.Checks)
 	}
 	for _, m := range e.Members {

@@ -86,10 +86,29 @@ func (r *run) planStep(e Estate, s *step) (spec v1alpha1.SwitchoverSpec, plan sw
 		spec.Evacuate = new(r.Evacuate)
 	}
 	plan, problems := switchover.MakePlan(e.World, e.Ownership, request(&spec))
+	if again := r.aloneAgain(e, plan); len(again) > 0 {
+		spec.WithoutStandby = append(spec.WithoutStandby, again...)
+		plan, problems = switchover.MakePlan(e.World, e.Ownership, request(&spec))
+	}
 	spec.OldPrimaries = slices.DeleteFunc(slices.Clone(r.spec.OldPrimaries), func(p v1alpha1.OldPrimary) bool {
 		return !slices.ContainsFunc(plan.Stores, func(m switchover.StoreMove) bool { return m.Store == p.Store })
 	})
 	return spec, plan, describeProblems(problems)
+}
+
+// aloneAgain returns the stores that already run without a standby, and that a plan closes because their units move.
+// Their fence would wait for the lost member.
+func (r *run) aloneAgain(e Estate, plan switchover.Plan) (names []string) {
+	if v1alpha1.EstateLevel(e.Lookup) < v1alpha1.FailoverLevel {
+		return nil
+	}
+
+	for _, m := range plan.Stores {
+		if !m.WithoutStandby && slices.Contains(r.spec.WithoutStandby, m.Store) {
+			names = append(names, m.Store)
+		}
+	}
+	return names
 }
 
 // storeTargets chooses the primaries of a step's stores that no unit uses. The other stores follow their units.

@@ -158,6 +158,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EtcdRegistry{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_EtcdRegistry(ref),
 		v1alpha1.EurekaRegistry{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_EurekaRegistry(ref),
 		v1alpha1.Evacuation{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref),
+		v1alpha1.FailoverStatus{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_FailoverStatus(ref),
 		v1alpha1.FailoverTier{}.OpenAPIModelName():                       schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref),
 		v1alpha1.Fault{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Fault(ref),
 		v1alpha1.Figure{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Figure(ref),
@@ -267,6 +268,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.StepState{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StepState(ref),
 		v1alpha1.StepStatus{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_StepStatus(ref),
 		v1alpha1.Store{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Store(ref),
+		v1alpha1.StoreDecision{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_StoreDecision(ref),
+		v1alpha1.StoreFailover{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_StoreFailover(ref),
 		v1alpha1.StoreList{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StoreList(ref),
 		v1alpha1.StoreMember{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreMember(ref),
 		v1alpha1.StoreShadow{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_StoreShadow(ref),
@@ -7294,6 +7297,96 @@ func schema_pentaddev_pentad_crds_v1alpha1_Evacuation(ref common.ReferenceCallba
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_FailoverStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "FailoverStatus is the state of a Store's automatic failover.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash identifies what an operator approves: spec.failover, and spec.lossLimit if a loss is accepted.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"approval": {
+						SchemaProps: spec.SchemaProps{
+							Description: "approval is the standing approval. Another planHash ends it.",
+							Ref:         ref(v1alpha1.Approval{}.OpenAPIModelName()),
+						},
+					},
+					"incarnation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "incarnation is the incarnation of the estate at that approval, so that a restore ends it too.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"target": {
+						SchemaProps: spec.SchemaProps{
+							Description: "target is the member that would take over if the primary failed now. It is empty if no failover would run.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"obstacle": {
+						SchemaProps: spec.SchemaProps{
+							Description: "obstacle says why no failover would run now, and what to do.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"switchover": {
+						SchemaProps: spec.SchemaProps{
+							Description: "switchover is the last Switchover that the failover has started or proposed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"cause": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cause says which failure led to that Switchover.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"awaitsMembers": {
+						SchemaProps: spec.SchemaProps{
+							Description: "awaitsMembers says that not all members have followed an open primary since the last failover.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"recent": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "recent has the times of the last three failovers to another primary.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(metav1.MicroTime{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"planHash"},
+			},
+		},
+		Dependencies: []string{
+			metav1.MicroTime{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_FailoverTier(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -13757,6 +13850,103 @@ func schema_pentaddev_pentad_crds_v1alpha1_Store(ref common.ReferenceCallback) c
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_StoreDecision(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "StoreDecision is the body of a POST to the subresources approve and revoke of a Store.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Default: map[string]interface{}{},
+							Ref:     ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"planHash": {
+						SchemaProps: spec.SchemaProps{
+							Description: "planHash must be status.failover.planHash for approve, and empty for revoke.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_StoreFailover(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "StoreFailover says when and how a store replaces a failed primary without a person.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"after": {
+						SchemaProps: spec.SchemaProps{
+							Description: "after is how long a member must fail without a break: 3s to 1h.",
+							Default:     "5s",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+					"to": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "to lists the centers of the members that may become the primary. Empty: all of spec.members. Pentad prefers the old primary's region, then a center with an active cell, and then the order of this list.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"withoutStandby": {
+						SchemaProps: spec.SchemaProps{
+							Description: "withoutStandby lets a Synchronous pair go on with one member. The store is then degraded until the other is back.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"acceptDataLoss": {
+						SchemaProps: spec.SchemaProps{
+							Description: "acceptDataLoss lets an Asynchronous store fail over to a member that was at most spec.lossLimit behind.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_StoreList(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -13992,12 +14182,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreSpec(ref common.ReferenceCallbac
 							Ref:         ref(v1alpha1.StoreShadow{}.OpenAPIModelName()),
 						},
 					},
+					"failover": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failover lets Pentad replace a failed primary without a person, after \"pentad store arm\". It needs holdsPermit, and the driver postgres or mysql.",
+							Ref:         ref(v1alpha1.StoreFailover{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"members", "primary"},
 			},
 		},
 		Dependencies: []string{
-			metav1.Duration{}.OpenAPIModelName(), v1alpha1.MemberMaintenance{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName(), v1alpha1.StoreShadow{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.MemberMaintenance{}.OpenAPIModelName(), v1alpha1.StoreFailover{}.OpenAPIModelName(), v1alpha1.StoreMember{}.OpenAPIModelName(), v1alpha1.StoreShadow{}.OpenAPIModelName()},
 	}
 }
 
@@ -14080,6 +14276,30 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 							Format:      "",
 						},
 					},
+					"failover": {
+						SchemaProps: spec.SchemaProps{
+							Description: "failover is the state of spec.failover.",
+							Ref:         ref(v1alpha1.FailoverStatus{}.OpenAPIModelName()),
+						},
+					},
+					"approvals": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "approvals lists who has approved spec.failover, if the Estate asks for two people.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.Approval{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -14105,7 +14325,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_StoreStatus(ref common.ReferenceCallb
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.FailoverStatus{}.OpenAPIModelName()},
 	}
 }
 
@@ -16043,7 +16263,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 					},
 					"isolation": {
 						SchemaProps: spec.SchemaProps{
-							Description: "isolation says what a unit does when its permits end: Stop refuses writes, and Keep goes on.\n\nPossible enum values:\n - `\"Keep\"` goes on. It is only for units whose stores can always be fenced without permits.\n - `\"Stop\"` refuses writes. It needs guards, or stores that hold permits.",
+							Description: "isolation says what a unit does when its permits end: Stop refuses writes, and Keep goes on.\n\nPossible enum values:\n - `\"Keep\"` goes on. It is only for units whose stores can always be fenced: without permits, or with permits under keepers and with at least two members.\n - `\"Stop\"` refuses writes. It needs guards, or stores that hold permits.",
 							Default:     "Stop",
 							Type:        []string{"string"},
 							Format:      "",

@@ -9,12 +9,16 @@ import (
 
 // Event returns the event that a Store causes from v1alpha1.AdoptionLevel on.
 func Event(store *v1alpha1.Store) switchover.AdoptStore {
-	return switchover.AdoptStore{
+	event := switchover.AdoptStore{
 		Store:    store.Name,
 		Version:  store.SpecVersion(),
 		Keepers:  store.Spec.HasKeepers(),
 		Provable: store.Spec.CanRunWithoutStandby(),
 	}
+	if elastic := store.Spec.ElasticMember; elastic != nil {
+		event.Elastic = elastic.Center
+	}
+	return event
 }
 
 // Unproven returns the status.unproven of a store.

@@ -76,9 +76,13 @@ func (k Kind[O]) Any() *Any {
 }
 
 func (c Controller[O]) any() Controller[v1alpha1.Object] {
+	var explain func(View, v1alpha1.Object, answers.About) any
+	if c.Explain != nil {
+		explain = func(v View, object v1alpha1.Object, about answers.About) any { return c.Explain(v, object.(O), about) }
+	}
+
 	return Controller[v1alpha1.Object]{
-		Run: c.Run, List: c.List, Heartbeat: c.Heartbeat,
-		Explain: func(v View, object v1alpha1.Object, about answers.About) any { return c.Explain(v, object.(O), about) },
+		Run: c.Run, List: c.List, Heartbeat: c.Heartbeat, Explain: explain,
 		NewReconciler: func() Reconciler[v1alpha1.Object] {
 			reconcile := c.NewReconciler()
 			return func(ctx context.Context, r Request[v1alpha1.Object]) (Result, error) {

@@ -13,6 +13,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/stores"
 	"pentad.dev/pentad/unitization/shift"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -74,6 +75,8 @@ type Effects struct {
 	Drains map[string]*v1alpha1.Drain
 	// Joins says for each named Store whether its elastic member is a full member.
 	Joins map[string]bool
+	// Proofs names the Stores whose primaries must prove that their standbys have all writes.
+	Proofs []string
 	// Statuses are copies of other objects of kinds that act, with a new status. These changes have no further effects.
 	Statuses []v1alpha1.Object
 }
@@ -152,6 +155,10 @@ type Env struct {
 	Precheck func(*v1alpha1.Switchover) string
 	// Stores returns what the keepers' findings mean for the primaries that a shift moves, by store. It may be nil.
 	Stores func(v1alpha1.Lookup, []v1alpha1.PlannedStore) map[string]shift.Store
+	// Evidence returns what this server knows about the members of all Stores.
+	Evidence func(v1alpha1.Lookup) []stores.Evidence
+	// Unserved reports whether a target cell of a plan has no ready instance, although it doesn't wait for a store.
+	Unserved func([]v1alpha1.PlannedMove) bool
 	// Readiness says what a plan would do if its place died now.
 	Readiness func(View, *v1alpha1.RecoveryPlan) answers.Readiness
 }
@@ -172,7 +179,7 @@ type Controller[O v1alpha1.Object] struct {
 	// Heartbeat is called on the leader when the command that runs an object shows that it is alive. It may be nil.
 	Heartbeat func(types.UID)
 	// Explain returns the answer to GET /v1/PLURAL/NAME, and List the answer to GET /v1/PLURAL. They run on any server, without a
-	// quorum. Explain must be set.
+	// quorum. Explain must be set, unless the table of routes has a row for that path.
 	Explain func(v View, object O, about answers.About) any
 	List    func(v View, about answers.About) any
 }

@@ -5,6 +5,7 @@ import (
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers/application"
 	"pentad.dev/pentad/federation/internal/controllers/entry"
+	"pentad.dev/pentad/federation/internal/controllers/failover"
 	"pentad.dev/pentad/federation/internal/controllers/loadtest"
 	"pentad.dev/pentad/federation/internal/controllers/recovery"
 	"pentad.dev/pentad/federation/internal/controllers/recoveryplan"
@@ -24,5 +25,6 @@ func All() []*contract.Any {
 		entry.Kind.Any(),
 		application.Kind.Any(),
 		loadtest.Kind.Any(),
+		failover.Kind.Any(),
 	}
 }

@@ -26,7 +26,7 @@ func (f *finder) ofStore(e stores.Evidence) *answers.Outage {
 	at := slices.IndexFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Center == s.Status.Primary })
 	switch {
 	case f.leaderless():
-		return f.noLeader(s.Spec.HoldsPermit)
+		return f.noLeader(s.Spec.HoldsPermit && !s.Promises(f.Declared))
 	case s.Status.State != v1alpha1.StoreOpen || at < 0:
 		return moving(s.Status.Switchover)
 	case s.Status.Unproven == v1alpha1.UnprovenPrimary:

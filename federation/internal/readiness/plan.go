@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/control/changecontrol"
 	"pentad.dev/pentad/unitization/recovery"
 )
 
@@ -196,14 +197,23 @@ func (c *checker) checkAddresses(e *v1alpha1.Entry, ipv6 bool) bool {
 	return lost != ""
 }
 
+// needsConsent reports whether the Disaster takes a risk that no standing approval of a Store covers.
+func (c *checker) needsConsent() bool {
+	return c.spec.AcceptDataLoss || slices.ContainsFunc(c.spec.WithoutStandby, func(name string) bool {
+		store, _ := c.Lookup.Store(name)
+		return !changecontrol.MayGoAlone(c.Lookup, c.Incarnation, store)
+	})
+}
+
 func (c *checker) checkDrill() string {
 	status := &c.plan.Status
 	if (c.plan.Spec.Drill != nil || c.plan.Spec.Trigger != nil) && !status.Approval.Covers(status.PlanHash) {
 		c.add(yellow, "", "this spec has no standing approval, so no drill begins and no trigger fires", "run `pentad recovery arm "+c.Name+"`")
 	}
-	if t := c.plan.Spec.Trigger; t != nil && t.Action == v1alpha1.TriggerRun && (c.spec.AcceptDataLoss || len(c.spec.WithoutStandby) > 0) {
+	if t := c.plan.Spec.Trigger; t != nil && t.Action == v1alpha1.TriggerRun && c.needsConsent() {
 		c.add(yellow, "", "the trigger has the action Run, but only a person may accept a loss of data or go on without a standby",
-			"give each store Synchronous standbys in two other places, or be ready to run `"+recovery.Command(&c.spec)+"`")
+			"give each store Synchronous standbys in two other places, arm its spec.failover, or be ready to run `"+
+				recovery.Command(&c.spec)+"`")
 	}
 	if f := status.Fired; f != nil && c.plan.Spec.Trigger != nil {
 		c.add(yellow, "", "the trigger has created recovery "+f.Recovery+", and won't fire again", "after the failback, run `pentad recovery arm "+c.plan.Name+"`")

@@ -178,6 +178,9 @@ func kindRoutes() (all Table) {
 	}
 
 	for _, kind := range controllers.All() {
+		if kind.Name == v1alpha1.KindStore { // it has rows of its own
+			continue
+		}
 		plural := v1alpha1.Describe(kind.Name).Called().Plural
 		all = append(all, Route{
 			Pattern: "GET /v1/" + plural + "/{name}", Role: Reader, Limit: SharedQueue, Audit: Failures,

@@ -41,8 +41,11 @@ func Stands(lookup v1alpha1.Lookup, p *v1alpha1.RecoveryPlan) bool {
 }
 
 func armedByTwo(p *v1alpha1.RecoveryPlan) bool {
-	given := p.Status.Approval
-	return given != nil && slices.ContainsFunc(p.Status.Approvals, func(a v1alpha1.Approval) bool {
+	return givenByTwo(p.Status.Approval, p.Status.Approvals)
+}
+
+func givenByTwo(given *v1alpha1.Approval, all []v1alpha1.Approval) bool {
+	return given != nil && slices.ContainsFunc(all, func(a v1alpha1.Approval) bool {
 		return !a.Waits && a.PlanHash == given.PlanHash && a.At.Equal(&given.At)
 	})
 }

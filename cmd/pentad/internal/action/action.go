@@ -26,7 +26,8 @@ func AddTo(groups ...cli.Group) []cli.Group {
 	}
 	for _, kind := range v1alpha1.Kinds() {
 		names, actions := v1alpha1.Describe(kind).Called(), v1alpha1.Describe(kind).Decisions()
-		if len(actions) == 0 || kind == v1alpha1.KindRecoveryPlan || kind == v1alpha1.KindEstate { // see `recovery arm` and `break-glass`
+		renamed := kind == v1alpha1.KindRecoveryPlan || kind == v1alpha1.KindStore || kind == v1alpha1.KindEstate
+		if len(actions) == 0 || renamed { // see `recovery arm`, `store arm` and `break-glass`
 			continue
 		}
 		noun := commandNamed(nouns, append([]string{names.Singular, strings.ReplaceAll(names.Words(), " ", "-")}, names.Short...)...)

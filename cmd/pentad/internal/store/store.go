@@ -15,5 +15,6 @@ func NewCommand() *cobra.Command {
 each member, and carries out the orders of switchovers. See docs/concepts/stores.md.`,
 	}
 	cmd.AddCommand(newStoreDSNCommand(), newStoreListCommand(), newStoreMaintenanceCommand(), newStoreShowCommand())
+	cmd.AddCommand(newStoreArmCommand(), newStoreDisarmCommand())
 	return cmd
 }

@@ -67,6 +67,9 @@ type explainedSwitchover struct {
 func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Explanation) {
 	fmt.Fprintf(out, "%s: %s, %s\n", s.Name, s.Spec.Mode, s.Status.Phase)
 	WritePlan(out, s)
+	if cause := s.Annotations[v1alpha1.CauseAnnotation]; cause != "" {
+		plain.Line(out, "cause: %s", cause)
+	}
 	if n := len(s.Status.History); n > 0 {
 		fmt.Fprintln(out, "\nso far:")
 		first := s.Status.History[0].Time

@@ -9,7 +9,7 @@ import (
 )
 
 func (e *estate) freeze() {
-	e.create("sale", &v1alpha1.ChangeFreeze{Spec: v1alpha1.ChangeFreezeSpec{Environments: []string{v1alpha1.Production}, End: "2099-01-01T00:00:00Z"}})
+	e.Create("sale", &v1alpha1.ChangeFreeze{Spec: v1alpha1.ChangeFreezeSpec{Environments: []string{v1alpha1.Production}, End: "2099-01-01T00:00:00Z"}})
 }
 
 func TestAFreezeSkipsADrill(t *testing.T) {
@@ -34,12 +34,12 @@ func TestATriggerRunsDuringAFreeze(t *testing.T) {
 func TestADrillNeedsTwoPeopleAndReturnsDuringAFreeze(t *testing.T) {
 	run(t, func(e *estate) {
 		e.declare("hz", daily(5*time.Minute))
-		e.create(v1alpha1.EstateName, &v1alpha1.Estate{Spec: v1alpha1.EstateSpec{Approvals: &map[string]int32{v1alpha1.Production: 2}}})
+		e.Create(v1alpha1.EstateName, &v1alpha1.Estate{Spec: v1alpha1.EstateSpec{Approvals: &map[string]int32{v1alpha1.Production: 2}}})
 		for _, user := range []string{"alice", "bob"} {
 			pass(30 * time.Second)
 			e.want("nothing runs by itself")
 			p := e.plan("hz")
-			e.must(e.do(&intentpb.Command{Actor: &intentpb.Actor{User: user}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
+			e.Must(e.Do(&intentpb.Command{Actor: &intentpb.Actor{User: user}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
 				Kind: v1alpha1.KindRecoveryPlan, Name: p.Name, Uid: string(p.UID), Action: v1alpha1.RecoveryApprove,
 				Body: encode(v1alpha1.RecoveryDecision{PlanHash: p.Status.PlanHash}),
 			}}}))

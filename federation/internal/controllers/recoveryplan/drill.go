@@ -205,7 +205,8 @@ func interrupted(e recovery.Estate, o *v1alpha1.Recovery) string {
 		return "recovery " + last.Name + " has taken over"
 	}
 	for sw := range v1alpha1.List[*v1alpha1.Switchover](e.Lookup) {
-		if h := sw.Status.History; !o.Spec.Failback && len(sw.OwnerReferences) == 0 && sw.Status.ApprovedBy != "" &&
+		foreign := len(sw.OwnerReferences) == 0 || isFailover(e.Lookup, sw)
+		if h := sw.Status.History; !o.Spec.Failback && foreign && sw.Status.ApprovedBy != "" &&
 			len(h) > 0 && h[len(h)-1].Time.After(o.Status.StartedAt.Time) {
 			return sw.Status.ApprovedBy + " has started switchover " + sw.Name
 		}

@@ -42,7 +42,7 @@ func TestADrillRunsOnceWhileLeadersChange(t *testing.T) {
 func TestADrillBeginsLateAfterATimeWithoutALeader(t *testing.T) {
 	run(t, func(e *estate) {
 		e.declare("hz", daily(0))
-		e.resign()
+		e.Resign()
 		pass(48*time.Hour + 11*time.Minute)
 		e.elect()
 		pass(time.Minute)
@@ -57,14 +57,14 @@ func TestASkippedDrillSaysWhy(t *testing.T) {
 		"agents of region sz are silent": func(e *estate) { e.kill("sz") },
 		"alice has paused":               (*estate).pause,
 		"center hz is drained":           func(e *estate) { e.start("hz", v1alpha1.SwitchoverPlanned) },
-		"no leader":                      func(e *estate) { e.resign(); pass(13 * time.Minute); e.elect() },
+		"no leader":                      func(e *estate) { e.Resign(); pass(13 * time.Minute); e.elect() },
 		"approval ended":                 func(e *estate) { e.red.Store(true); pass(3 * time.Minute); e.edit() },
 		"by-hand is running": func(e *estate) {
 			e.declare("sh", v1alpha1.RecoveryPlanSpec{}, ask)
 			e.start("sh", v1alpha1.SwitchoverPlanned)
 		},
 		"Duplicate": func(e *estate) {
-			e.create("hz-drill-20000101-0002", &v1alpha1.Recovery{Spec: v1alpha1.RecoverySpec{Plan: "hz", Mode: v1alpha1.SwitchoverDrill}})
+			e.Create("hz-drill-20000101-0002", &v1alpha1.Recovery{Spec: v1alpha1.RecoverySpec{Plan: "hz", Mode: v1alpha1.SwitchoverDrill}})
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAFailedStepStartsTheFailback(t *testing.T) {
 		e.want("it leaves", v1alpha1.RecoveryHeld)
 		pass(2 * time.Minute)
 		back := e.want("it returns", v1alpha1.RecoverySuperseded, v1alpha1.RecoveryHeld)[1]
-		e.must(e.decide(back, v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: back.Status.PlanHash, Step: "go"}))
+		e.Must(e.decide(back, v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: back.Status.PlanHash, Step: "go"}))
 		e.want("is Failed: its failback is done, but step go", v1alpha1.RecoverySuperseded, done)
 	})
 }

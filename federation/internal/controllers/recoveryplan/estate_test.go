@@ -1,9 +1,7 @@
 package recoveryplan_test
 
 import (
-	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -12,50 +10,37 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/contract"
+	"pentad.dev/pentad/federation/internal/controllers/controllertest"
 	"pentad.dev/pentad/federation/internal/controllers/recovery"
 	"pentad.dev/pentad/federation/internal/controllers/recoveryplan"
-	"pentad.dev/pentad/federation/internal/reconcile"
 )
 
 var regions = []string{"hz", "sh", "sz"}
 
 // estate has the state machine and the controllers of plans and runs, in simulated time from midnight. Each region has one center of its name.
 type estate struct {
-	*testing.T
-	*intent.FSM
-	env    contract.Env
-	resign context.CancelFunc
-	red    atomic.Bool
+	*controllertest.Machine
+	env contract.Env
+	red atomic.Bool
 	// died has the time of each silent region's last contact.
 	died sync.Map
-
-	mu    sync.Mutex
-	index uint64
 }
 
 func run(t *testing.T, test func(*estate)) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &estate{T: t, resign: func() {}}
-		var err error
-		e.FSM, err = intent.New(intent.Config{})
-		e.must(err)
+		e := &estate{Machine: controllertest.New(t)}
 		feeds, err := feed.OpenSet("", feed.Options{})
-		e.must(err)
-		e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_SetServer{SetServer: &intentpb.SetServer{Server: server()}}}))
-		e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_RaiseLevel{RaiseLevel: &intentpb.RaiseLevel{Level: intent.Level}}}))
+		e.Must(err)
 		for _, name := range regions {
-			e.create(name, &v1alpha1.Center{Spec: v1alpha1.CenterSpec{Region: name}})
-			e.create(name, &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: name}})
+			e.Create(name, &v1alpha1.Center{Spec: v1alpha1.CenterSpec{Region: name}})
+			e.Create(name, &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: name}})
 		}
 		e.env = contract.Env{
 			View: func() contract.View { return e.View() }, Feeds: feeds, Contacts: e.contacts,
@@ -69,20 +54,9 @@ func run(t *testing.T, test func(*estate)) {
 	})
 }
 
-func server() *intentpb.Server {
-	return &intentpb.Server{
-		Name: "s1", Region: "r", Center: "c", Folder: uuid.NewString(), Raft: "127.0.0.1:1", Grpc: "127.0.0.1:2", Api: "127.0.0.1:3",
-		Level: intent.Level, Version: "test", Voter: true,
-	}
-}
-
 // elect replaces the leader with one that remembers nothing.
 func (e *estate) elect() {
-	e.resign()
-	ctx, resign := context.WithCancel(e.Context())
-	e.resign = resign
-	config := reconcile.Config{Machine: e.FSM, Env: e.env, Propose: e.propose, Log: slog.New(slog.DiscardHandler)}
-	go reconcile.New(config, []*contract.Any{recovery.Kind.Any(), recoveryplan.Kind.Any()}).Lead(ctx)
+	e.Elect(e.env, recovery.Kind.Any(), recoveryplan.Kind.Any())
 }
 
 func (e *estate) contacts() *contract.Contacts {
@@ -99,53 +73,13 @@ func (e *estate) contacts() *contract.Contacts {
 
 func (e *estate) kill(region string) { e.died.Store(region, time.Now()) }
 
-func (e *estate) must(err error) {
-	e.Helper()
-	if err != nil {
-		e.Fatal(err)
-	}
-}
-
-func (e *estate) propose(_ context.Context, c *intentpb.Command) (intent.Result, error) {
-	encoded, err := intent.Encode(c)
-	if err != nil {
-		return intent.Result{}, err
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.index++
-	return intent.DecodeResult(e.Apply(e.index, encoded))
-}
-
-func (e *estate) do(c *intentpb.Command) error {
-	id := uuid.New()
-	c.Id, c.ProposedAtUnixMs = id[:], time.Now().UnixMilli()
-	result, err := e.propose(e.Context(), c)
-	e.must(err)
-	synctest.Wait()
-	return result.Errors().ToAggregate()
-}
-
 func encode(o any) []byte {
 	value, _ := json.Marshal(o)
 	return value
 }
 
-func (e *estate) create(name string, o v1alpha1.Object) {
-	e.Helper()
-	kind := v1alpha1.KindOf(o)
-	o.GetObjectKind().SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(kind))
-	o.SetName(name)
-	o.SetUID(types.UID(uuid.NewString()))
-	o.SetGeneration(1)
-	o.SetCreationTimestamp(metav1.Now())
-	v1alpha1.Default(o)
-	v1alpha1.DeriveStatus(o, e.View().Lookup())
-	e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_Create{Create: &intentpb.Create{Kind: kind, Name: name, Value: encode(o)}}}))
-}
-
 func (e *estate) decide(o v1alpha1.Object, action string, d v1alpha1.RecoveryDecision) error {
-	return e.do(&intentpb.Command{Actor: &intentpb.Actor{User: "ops"}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
+	return e.Do(&intentpb.Command{Actor: &intentpb.Actor{User: "ops"}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
 		Kind: v1alpha1.KindOf(o), Name: o.GetName(), Uid: string(o.GetUID()), Action: action, Body: encode(d),
 	}}})
 }
@@ -157,7 +91,7 @@ func (e *estate) declare(region string, spec v1alpha1.RecoveryPlanSpec, steps ..
 	for _, s := range slices.Insert(steps, 0, v1alpha1.RecoveryStep{Name: "drain", Drain: &v1alpha1.DrainStep{}}) {
 		spec.Stages = append(spec.Stages, v1alpha1.RecoveryStage{Steps: []v1alpha1.RecoveryStep{s}})
 	}
-	e.create(region, &v1alpha1.RecoveryPlan{Spec: spec})
+	e.Create(region, &v1alpha1.RecoveryPlan{Spec: spec})
 	e.arm(region)
 	pass(5 * time.Second)
 }
@@ -168,7 +102,7 @@ func (e *estate) store(spec v1alpha1.StoreSpec) v1alpha1.RecoveryStep {
 	for _, name := range regions {
 		spec.Members = append(spec.Members, v1alpha1.StoreMember{Center: name, Cluster: name, Webhook: &v1alpha1.WebhookDriver{URL: "http://" + name + ".test/"}})
 	}
-	e.create("db", &v1alpha1.Store{Spec: spec})
+	e.Create("db", &v1alpha1.Store{Spec: spec})
 	return v1alpha1.RecoveryStep{Name: "db", Stores: []string{"db"}}
 }
 
@@ -179,7 +113,7 @@ func (e *estate) plan(name string) *v1alpha1.RecoveryPlan {
 
 func (e *estate) arm(name string) {
 	e.Helper()
-	e.must(e.decide(e.plan(name), v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: e.plan(name).Status.PlanHash}))
+	e.Must(e.decide(e.plan(name), v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: e.plan(name).Status.PlanHash}))
 }
 
 func (e *estate) edit() {
@@ -187,22 +121,22 @@ func (e *estate) edit() {
 	p := e.plan("hz").DeepCopy()
 	p.Generation++
 	p.Spec.FailbackAfter.Duration += time.Second
-	e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_Update{Update: &intentpb.Update{
+	e.Must(e.Do(&intentpb.Command{Operation: &intentpb.Command_Update{Update: &intentpb.Update{
 		Kind: stored.Kind, Name: p.Name, Value: encode(p), ExpectRevision: stored.Revision,
 	}}}))
 }
 
 // start creates and approves the Recovery "by-hand".
 func (e *estate) start(plan string, mode v1alpha1.SwitchoverMode) *v1alpha1.Recovery {
-	e.create("by-hand", &v1alpha1.Recovery{Spec: v1alpha1.RecoverySpec{Plan: plan, Mode: mode}})
+	e.Create("by-hand", &v1alpha1.Recovery{Spec: v1alpha1.RecoverySpec{Plan: plan, Mode: mode}})
 	o, _ := v1alpha1.Get[*v1alpha1.Recovery](e.View().Lookup(), "by-hand")
-	e.must(e.decide(o, v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: o.Status.PlanHash}))
+	e.Must(e.decide(o, v1alpha1.RecoveryApprove, v1alpha1.RecoveryDecision{PlanHash: o.Status.PlanHash}))
 	return o
 }
 
 func (e *estate) pause() {
 	pause := map[string]string{v1alpha1.PauseAnnotation: time.Now().UTC().Format(time.RFC3339) + " alice"}
-	e.create(v1alpha1.EstateName, &v1alpha1.Estate{ObjectMeta: metav1.ObjectMeta{Annotations: pause}})
+	e.Create(v1alpha1.EstateName, &v1alpha1.Estate{ObjectMeta: metav1.ObjectMeta{Annotations: pause}})
 }
 
 // want checks the message of the plan hz, and the phases of the Recoveries that it has created, which it returns.

@@ -58,6 +58,9 @@ func (r *round) arm() string { return "`pentad recovery arm " + r.Name + "`" }
 // draft plans a run without creating it.
 func (r *round) draft(mode v1alpha1.SwitchoverMode, failback bool) *v1alpha1.Recovery {
 	spec := v1alpha1.RecoverySpec{Plan: r.Name, Mode: mode, Failback: failback}
+	if mode == v1alpha1.SwitchoverDisaster {
+		spec.WithoutStandby = consentingPairs(r.Estate, r.RecoveryPlan)
+	}
 	return &v1alpha1.Recovery{Spec: spec, Status: recovery.Plan(r.Estate, &r.Spec, &spec)}
 }
 

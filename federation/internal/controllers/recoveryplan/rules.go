@@ -91,7 +91,8 @@ func own(v contract.View, p *v1alpha1.RecoveryPlan, owned v1alpha1.Object) (stri
 	fires := o.Spec.Mode == v1alpha1.SwitchoverDisaster && p.Spec.Trigger != nil && p.Status.Fired == nil
 	what, why := "drill", "the standing approval doesn't cover it"
 	switch {
-	case !approved(v, p) || o.Spec.Plan != p.Name || o.Spec.AcceptDataLoss || len(o.Spec.OldPrimaries)+len(o.Spec.WithoutStandby) > 0:
+	case !approved(v, p) || o.Spec.Plan != p.Name || o.Spec.AcceptDataLoss || len(o.Spec.OldPrimaries) > 0:
+	case len(o.Spec.WithoutStandby) > 0 && !slices.Equal(o.Spec.WithoutStandby, consentingPairs(r.Estate, p)):
 	case drills && !o.Spec.Failback:
 		why = r.busy()
 	case drills:

@@ -23,9 +23,9 @@ func TestARestoreEndsTheApprovalAndTheDrill(t *testing.T) {
 		pass(3 * time.Minute)
 		p, v := e.plan("hz").DeepCopy(), restored{e.View()}
 		result, err := recoveryplan.Kind.Open(e.env).NewReconciler()(e.Context(), contract.Request[*v1alpha1.RecoveryPlan]{View: v, Object: p, Now: time.Now()})
-		e.must(err)
+		e.Must(err)
 		proposed := &v1alpha1.RecoveryPlan{Status: *result.Status.(*v1alpha1.RecoveryPlanStatus)}
-		e.must(recoveryplan.Kind.Step(v, p, contract.Step[*v1alpha1.RecoveryPlan]{Proposed: proposed}).ToAggregate())
+		e.Must(recoveryplan.Kind.Step(v, p, contract.Step[*v1alpha1.RecoveryPlan]{Proposed: proposed}).ToAggregate())
 		if s := p.Status; s.Approval != nil || s.NextDrill != nil || s.LastDrill.Result != v1alpha1.DrillFailed || len(result.Owned) > 0 {
 			e.Errorf("got %+v and %v", s, result.Owned)
 		}
@@ -35,7 +35,7 @@ func TestARestoreEndsTheApprovalAndTheDrill(t *testing.T) {
 func TestAPauseStopsARunThatTheLeaderHasAlreadyDecided(t *testing.T) {
 	run(t, func(e *estate) {
 		e.declare("hz", triggered(v1alpha1.TriggerRun))
-		e.resign()
+		e.Resign()
 		e.kill("hz")
 		decide, paused := recoveryplan.Kind.Any().Open(e.env).NewReconciler(), false
 		leader := reconcile.Object{Reconciler: func(ctx context.Context, r contract.Request[v1alpha1.Object]) (contract.Result, error) {
@@ -49,7 +49,7 @@ func TestAPauseStopsARunThatTheLeaderHasAlreadyDecided(t *testing.T) {
 		for range 180 {
 			pass(time.Second)
 			stored, _ := e.View().Get(v1alpha1.KindRecoveryPlan, "hz")
-			leader.Step(e.Context(), reconcile.Config{Propose: e.propose, Log: slog.New(slog.DiscardHandler)}, e.View(), stored)
+			leader.Step(e.Context(), reconcile.Config{Propose: e.Propose, Log: slog.New(slog.DiscardHandler)}, e.View(), stored)
 		}
 		e.want("alice has paused", planned)
 	})

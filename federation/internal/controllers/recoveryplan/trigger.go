@@ -45,6 +45,9 @@ func (r *round) trigger() string {
 	if due := latest(r.silence.from, r.Status.Approval.At.Time).Add(t.SilentFor.Duration + reconnects); r.silence.until.Before(due) {
 		return fmt.Sprintf("%s is silent, and the trigger fires at %s", place, shown(due))
 	}
+	if name := r.awaitedFailover(); name != "" {
+		return place + " is silent, and the trigger waits for the end of switchover " + name
+	}
 	return r.fire()
 }
 
@@ -71,6 +74,7 @@ func (r *round) fire() string {
 	t := r.Spec.Trigger
 	evidence := fmt.Sprintf("a majority of the voters had no contact with %s for %s", r.Spec.Evacuate.Place(), t.SilentFor.Duration)
 	o := r.create(r.Name+r.now.UTC().Format("-trigger-20060102-150405"), v1alpha1.RecoverySpec{Mode: v1alpha1.SwitchoverDisaster, Reason: evidence})
+	o.Spec.WithoutStandby = consentingPairs(r.Estate, r.RecoveryPlan)
 	f := &v1alpha1.TriggerRecord{At: metav1.NewMicroTime(r.now), Recovery: o.Name, Action: t.Action, Message: evidence}
 	if !r.silence.lastSign.IsZero() {
 		f.LastSignOfLife = &metav1.MicroTime{Time: r.silence.lastSign}
@@ -94,6 +98,8 @@ func needsPerson(e recovery.Estate, p *v1alpha1.RecoveryPlan, o *v1alpha1.Recove
 		}
 		for _, move := range s.StorePlan {
 			switch store, _ := e.Lookup.Store(move.Store); {
+			case move.Primary == move.ToPrimary && v1alpha1.EstateLevel(e.Lookup) >= v1alpha1.FailoverLevel && store.Status.Unproven == "":
+				// A primary that stays loses nothing, and reports its own fence.
 			case !e.Ownership.Stores[move.Store].Guaranteed():
 				return "store " + move.Store + " may lose acknowledged writes"
 			case !store.Spec.HoldsPermit && store.Spec.Driver() != v1alpha1.DriverQuorum:
@@ -109,6 +115,9 @@ func needsPerson(e recovery.Estate, p *v1alpha1.RecoveryPlan, o *v1alpha1.Recove
 		}
 	}
 	for sw := range v1alpha1.List[*v1alpha1.Switchover](e.Lookup) {
+		if isFailover(e.Lookup, sw) && enters(e.Lookup, p, sw) { // the run aborts or supersedes it
+			continue
+		}
 		if state := e.Ownership.Switchovers[sw.Name]; sw.Spec.Mode == v1alpha1.SwitchoverDisaster && state != nil && state.Phase.Running() {
 			return "switchover " + sw.Name + " is running as a Disaster"
 		}

@@ -27,7 +27,7 @@ func TestATriggerRunsOnceForEachApproval(t *testing.T) {
 		if s := o.Status; s.Approval.By != "ops (trigger)" || !s.Figures.LastSignOfLife.Time.Equal(died) {
 			e.Errorf("got the approval %+v and the last sign of life %v", s.Approval, s.Figures.LastSignOfLife)
 		}
-		e.must(e.decide(o, v1alpha1.RecoveryAbort, v1alpha1.RecoveryDecision{Reason: "wait"}))
+		e.Must(e.decide(o, v1alpha1.RecoveryAbort, v1alpha1.RecoveryDecision{Reason: "wait"}))
 		pass(5 * time.Minute)
 		e.want("fires again only after", aborted)
 		e.arm("hz")
@@ -65,7 +65,7 @@ func TestAProposalEndsWhenItsRegionReturns(t *testing.T) {
 func TestATriggerSaysWhyItDoesNotFire(t *testing.T) {
 	for want, prepare := range map[string]func(*estate){
 		"until this spec is approved":    (*estate).edit,
-		"pentad recovery arm hz":         func(e *estate) { e.must(e.decide(e.plan("hz"), v1alpha1.RecoveryRevoke, v1alpha1.RecoveryDecision{})) },
+		"pentad recovery arm hz":         func(e *estate) { e.Must(e.decide(e.plan("hz"), v1alpha1.RecoveryRevoke, v1alpha1.RecoveryDecision{})) },
 		"agents of region sz are silent": func(e *estate) { e.kill("sz") },
 		"by-hand is leaving it":          func(e *estate) { e.start("hz", v1alpha1.SwitchoverDisaster) },
 		"by-hand has left it":            func(e *estate) { e.start("hz", v1alpha1.SwitchoverPlanned) },
@@ -123,5 +123,5 @@ func (e *estate) observePermit() {
 		{Store: "db", Member: "hz", Version: store.SpecVersion(), Open: true, HoldsPermit: true},
 	}}
 
-	e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_StoreReports{StoreReports: reports}}))
+	e.Must(e.Do(&intentpb.Command{Operation: &intentpb.Command_StoreReports{StoreReports: reports}}))
 }

@@ -2,120 +2,59 @@ package removal_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/google/uuid"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/feed"
-	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/contract"
 	"pentad.dev/pentad/federation/internal/controllers"
-	"pentad.dev/pentad/federation/internal/reconcile"
+	"pentad.dev/pentad/federation/internal/controllers/controllertest"
 	"pentad.dev/pentad/federation/model"
 )
 
 // estate has the state machine and the controllers of one server, and the clusters a and b. The test writes their reports.
 type estate struct {
-	*testing.T
-	*intent.FSM
+	*controllertest.Machine
 	feeds *feed.Set
-	mu    sync.Mutex
-	index uint64
-}
-
-func server() *intentpb.Server {
-	return &intentpb.Server{
-		Name: "s1", Region: "r", Center: "c", Folder: uuid.NewString(), Raft: "127.0.0.1:1", Grpc: "127.0.0.1:2", Api: "127.0.0.1:3",
-		Level: intent.Level, Version: "test", Voter: true,
-	}
 }
 
 // run calls test after the Application "orders" has been rolled out to both clusters.
 func run(t *testing.T, test func(*estate)) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &estate{T: t}
+		e := &estate{Machine: controllertest.New(t)}
 		var err error
-		e.FSM, err = intent.New(intent.Config{})
-		e.must(err)
 		e.feeds, err = feed.OpenSet("", feed.Options{})
-		e.must(err)
+		e.Must(err)
 		e.feeds.Add(e.Feed())
-		e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_SetServer{SetServer: &intentpb.SetServer{Server: server()}}}))
-		e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_RaiseLevel{RaiseLevel: &intentpb.RaiseLevel{Level: intent.Level}}}))
-		e.create("c", &v1alpha1.Center{Spec: v1alpha1.CenterSpec{Region: "r"}})
+		e.Create("c", &v1alpha1.Center{Spec: v1alpha1.CenterSpec{Region: "r"}})
 		for _, name := range []string{"a", "b"} {
-			e.create(name, &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: "c", Type: v1alpha1.ClusterKubernetes}})
+			e.Create(name, &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: "c", Type: v1alpha1.ClusterKubernetes}})
 			_, err = e.feeds.Log(model.ReportsFeed(name)).Begin(1, nil)
-			e.must(err)
+			e.Must(err)
 		}
 		env := contract.Env{
 			View: func() contract.View { return e.View() }, Feeds: e.feeds, Loads: noRelays{}, Connected: func(string) (bool, bool) { return true, true },
 			Heard:  func() func(string) bool { return func(string) bool { return true } },
 			Silent: func() func(string) bool { return func(string) bool { return false } },
 		}
-		go reconcile.New(reconcile.Config{Machine: e.FSM, Env: env, Propose: e.propose, Log: slog.New(slog.DiscardHandler)}, controllers.All()).Lead(t.Context())
+		e.Elect(env, controllers.All()...)
 		e.declare(&v1alpha1.ClusterSelector{})
 		e.obey("a", "b")
 		test(e)
 	})
 }
 
-func (e *estate) must(err error) {
-	e.Helper()
-	if err != nil {
-		e.Fatal(err)
-	}
-}
-
-func (e *estate) propose(_ context.Context, c *intentpb.Command) (intent.Result, error) {
-	encoded, err := intent.Encode(c)
-	if err != nil {
-		return intent.Result{}, err
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.index++
-	return intent.DecodeResult(e.Apply(e.index, encoded))
-}
-
-func (e *estate) do(c *intentpb.Command) error {
-	id := uuid.New()
-	c.Id, c.ProposedAtUnixMs = id[:], time.Now().UnixMilli()
-	result, err := e.propose(e.Context(), c)
-	e.must(err)
-	synctest.Wait()
-	return result.Errors().ToAggregate()
-}
-
-func (e *estate) create(name string, o v1alpha1.Object) {
-	kind := v1alpha1.KindOf(o)
-	o.GetObjectKind().SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(kind))
-	o.SetName(name)
-	o.SetUID(types.UID(uuid.NewString()))
-	o.SetGeneration(1)
-	o.SetCreationTimestamp(metav1.Now())
-	v1alpha1.Default(o)
-	v1alpha1.DeriveStatus(o, e.View().Lookup())
-	value, _ := json.Marshal(o)
-	e.must(e.do(&intentpb.Command{Operation: &intentpb.Command_Create{Create: &intentpb.Create{Kind: kind, Name: name, Value: value}}}))
-}
-
 func (e *estate) declare(placement *v1alpha1.ClusterSelector) {
-	e.create("orders", &v1alpha1.Application{Spec: v1alpha1.ApplicationSpec{
+	e.Create("orders", &v1alpha1.Application{Spec: v1alpha1.ApplicationSpec{
 		Placement: placement, Resources: []runtime.RawExtension{{Raw: []byte(`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}`)}},
 	}})
 }
@@ -125,7 +64,7 @@ func (e *estate) delete(kind, name string) error {
 	if !ok {
 		e.Fatalf("there is no %s %s", kind, name)
 	}
-	return e.do(&intentpb.Command{Operation: &intentpb.Command_Delete{Delete: &intentpb.Delete{Kind: kind, Name: name, ExpectRevision: stored.Revision}}})
+	return e.Do(&intentpb.Command{Operation: &intentpb.Command_Delete{Delete: &intentpb.Delete{Kind: kind, Name: name, ExpectRevision: stored.Revision}}})
 }
 
 func (e *estate) removals() []*v1alpha1.Removal {
@@ -134,7 +73,7 @@ func (e *estate) removals() []*v1alpha1.Removal {
 
 func (e *estate) confirm() {
 	r := e.removals()[0]
-	e.must(e.do(&intentpb.Command{Actor: &intentpb.Actor{User: "alice"}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
+	e.Must(e.Do(&intentpb.Command{Actor: &intentpb.Actor{User: "alice"}, Operation: &intentpb.Command_Act{Act: &intentpb.Act{
 		Kind: v1alpha1.KindRemoval, Name: r.Name, Uid: string(r.UID), Action: v1alpha1.ApplicationConfirm, Body: []byte("{}"),
 	}}}))
 }
@@ -145,7 +84,7 @@ func (e *estate) orders() map[string]application.Order {
 	for r := range e.Feed().All() {
 		if r.Kind == application.KindAssignment {
 			order, err := application.DecodeOrder(r.Key, r.Value)
-			e.must(err)
+			e.Must(err)
 			all[r.Key] = order
 		}
 	}
@@ -169,7 +108,7 @@ func (e *estate) obey(clusters ...string) {
 					UID: o.UID, Order: o.Hash(), Removed: o.Remove, Run: ready(o.Run), Next: ready(o.Next), Pull: ready(o.Next, o.Run),
 				})
 				_, err := e.feeds.Log(model.ReportsFeed(cluster)).Commit(feed.Change{Kind: application.KindReport, Key: key, Value: value})
-				e.must(err)
+				e.Must(err)
 			}
 		}
 		time.Sleep(time.Second)
@@ -181,10 +120,10 @@ func (e *estate) obey(clusters ...string) {
 func (e *estate) restart() {
 	var file bytes.Buffer
 	snapshot, err := e.Snapshot()
-	e.must(err)
+	e.Must(err)
 	_, err = snapshot.WriteTo(&file)
-	e.must(err)
-	e.must(e.Restore(&file))
+	e.Must(err)
+	e.Must(e.Restore(&file))
 	synctest.Wait()
 }
 

@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/controllers/controllertest"
 )
 
 func TestObjectsGoAfterTenMinutesAndNoClusterIsForgotten(t *testing.T) {
 	run(t, func(e *estate) {
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.after(599*time.Second, 1)
 		e.after(5*time.Second, 1, "a", "b")
 		e.obey("a")
 		e.restart()
 		e.after(time.Hour, 1, "b")
-		e.must(e.delete(v1alpha1.KindCluster, "b"))
+		e.Must(e.delete(v1alpha1.KindCluster, "b"))
 		e.after(5*time.Second, 0)
 	})
 }
@@ -30,7 +31,7 @@ func TestAReleaseInUseGoesOnlyWithItsApplication(t *testing.T) {
 		if err := e.delete(v1alpha1.KindRelease, "orders-1"); err == nil || !strings.Contains(err.Error(), "runs this release") {
 			e.Errorf("got %v, want a refusal", err)
 		}
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		if got := e.View().ApplicationBytes(); got != 0 {
 			e.Errorf("%d bytes are left", got)
 		}
@@ -39,11 +40,11 @@ func TestAReleaseInUseGoesOnlyWithItsApplication(t *testing.T) {
 
 func TestARestoreStopsAConfirmedRemoval(t *testing.T) {
 	run(t, func(e *estate) {
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.confirm()
 		e.after(0, 1, "a", "b")
 		e.restart()
-		e.must(e.Reincarnate(time.Now(), server(), time.Second))
+		e.Must(e.Reincarnate(time.Now(), controllertest.Server(), time.Second))
 		e.after(time.Hour, 1)
 		if got := e.removals()[0].Status.Message; !strings.Contains(got, "restored from a backup") {
 			e.Errorf("got message %q", got)
@@ -57,7 +58,7 @@ func TestARestoreStopsAConfirmedRemoval(t *testing.T) {
 
 func TestANewApplicationKeepsTheClustersThatItSelects(t *testing.T) {
 	run(t, func(e *estate) {
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.after(time.Hour, 1, "a", "b")
 		e.declare(&v1alpha1.ClusterSelector{Names: []string{"a"}})
 		e.after(5*time.Second, 1, "b")
@@ -68,7 +69,7 @@ func TestANewApplicationKeepsTheClustersThatItSelects(t *testing.T) {
 
 func TestANewApplicationWithoutAPlacementKeepsEverything(t *testing.T) {
 	run(t, func(e *estate) {
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.declare(nil)
 		e.after(time.Hour, 1)
 	})
@@ -76,10 +77,10 @@ func TestANewApplicationWithoutAPlacementKeepsEverything(t *testing.T) {
 
 func TestASecondDeletionHasItsOwnTenMinutes(t *testing.T) {
 	run(t, func(e *estate) {
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.declare(&v1alpha1.ClusterSelector{})
 		e.after(time.Hour, 1)
-		e.must(e.delete(v1alpha1.KindApplication, "orders"))
+		e.Must(e.delete(v1alpha1.KindApplication, "orders"))
 		e.after(9*time.Minute, 2)
 		e.after(2*time.Minute, 2, "a", "a", "b", "b")
 	})

@@ -23,6 +23,9 @@ type Kinds struct {
 // kindPages adds /v1/PLURAL/NAME for each kind that acts, and /v1/PLURAL if its controller has a list.
 func (s *Kinds) kindPages(all routes.Handlers) {
 	for _, c := range s.Controllers {
+		if c.Explain == nil {
+			continue
+		}
 		names := v1alpha1.Describe(c.Kind.Name).Called()
 		show := func(w http.ResponseWriter, r *http.Request) {
 			view := s.Machine.View()

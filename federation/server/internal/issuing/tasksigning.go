@@ -21,6 +21,7 @@ import (
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/keeperpb"
 	"pentad.dev/pentad/unitization/keeper/link"
+	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/switchover"
 )
 
@@ -36,6 +37,7 @@ type taskSigning struct {
 	keeperpb.UnimplementedTasksServer
 	*Config
 	audit *identityAudit
+	older olderKeepers
 
 	mu sync.Mutex
 	// limits has a limiter for each cluster, so that one agent can't delay the fences of another.
@@ -117,6 +119,13 @@ func (s *taskSigning) contentFrom(ctx context.Context, revision uint64, cluster 
 	}
 	view := s.Machine.View()
 	task, err := taskIn(view, cluster, request.GetStore(), request.GetMember())
+	if err == nil && request.GetLevel() < v1alpha1.FailoverLevel {
+		left := s.older.promisesLeft(request, permit.SystemClock().Now())
+		if left > 0 && task.ReliesOnPermit() && view.Level() >= v1alpha1.FailoverLevel {
+			return link.Content{}, status.Errorf(codes.Unavailable,
+				"the keeper or its agent is of an earlier release, so its fence waits for up to %s", fence.PromiseLasts)
+		}
+	}
 	return link.Content{Task: link.ForLevel(task, request.GetLevel()), Nonce: request.GetNonce(), Revision: view.Revision()}, err
 }
 
@@ -133,6 +142,9 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 		return fence.Task{}, status.Errorf(codes.FailedPrecondition, "store %s has no order yet, because the estate was restored from a backup", store)
 	}
 	task := taskOf(declared, owned, member)
+	if task.HoldsPermit && view.Level() >= v1alpha1.FailoverLevel {
+		addPeers(&task, &declared.Spec)
+	}
 	if by := view.Ownership().Switchovers[task.Order.Switchover]; by != nil && by.UID == task.Order.UID {
 		task.Planned = by.Mode == switchover.Planned
 		task.BreakGlass = task.Action() == fence.CatchUp && by.Facts[store] == switchover.BreakGlass
@@ -141,6 +153,18 @@ func taskIn(view intent.View, cluster, store, member string) (fence.Task, error)
 		task.Maintenance, task.Urgent = m.Since.Time, view.Ownership().Urgent(store)
 	}
 	return task, nil
+}
+
+// addPeers adds what keepers need to watch each other, and to ask for promises.
+func addPeers(task *fence.Task, spec *v1alpha1.StoreSpec) {
+	task.FailoverAfter = spec.FailoverAfter()
+
+	for _, declared := range spec.AllMembers() {
+		if i := slices.IndexFunc(task.Members, func(m fence.Member) bool { return m.Name == declared.Center }); i >= 0 {
+			_, database := declared.Driver()
+			task.Members[i].Keeper = database.Keeper
+		}
+	}
 }
 
 // taskActions translates the actions of the ownership state.

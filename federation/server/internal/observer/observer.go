@@ -79,6 +79,8 @@ func (s *Observer) Env(connected func(cluster string) (bool, bool), contacts fun
 		Obstacle:  s.obstacle,
 		Precheck:  s.precheck,
 		Stores:    s.storesOfShift,
+		Evidence:  s.Evidence,
+		Unserved:  s.lacksInstances,
 	}
 
 	env.Readiness = (&planChecker{observer: s, env: env}).check

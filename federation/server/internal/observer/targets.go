@@ -89,6 +89,12 @@ func (s *Observer) obstacle(plan []v1alpha1.PlannedMove) string {
 	return s.Targets.Look().Obstacle(plan)
 }
 
+// lacksInstances implements contract.Env.Unserved.
+func (s *Observer) lacksInstances(plan []v1alpha1.PlannedMove) bool {
+	cells := s.Targets.Look()
+	return slices.ContainsFunc(cells.Lacking(plan), func(t targets.Target) bool { return cells.AwaitedStore(t) == "" })
+}
+
 // RedStores is RedChecks for the name of a switchover.
 func (s *Observer) RedStores(name string) []string {
 	if o, ok := v1alpha1.Get[*v1alpha1.Switchover](s.Machine.View().Lookup(), name); ok {
