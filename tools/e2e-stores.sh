@@ -3,10 +3,12 @@
 #   ALL=1         also Patroni
 #   RUN=name      only the tests that match
 #   PART=drivers  only the drivers by themselves
-#   PART=keepers  only the tests with keepers
+#   PART=keepers  only the tests with keepers, except those of automatic failover
+#   PART=failover only those
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[[ ${PART:-} =~ ^(drivers|keepers|)$ ]] || { echo "PART=$PART: must be drivers or keepers; leave it out for all" >&2; exit 2; }
+[[ ${PART:-} =~ ^(drivers|keepers|failover|)$ ]] ||
+	{ echo "PART=$PART: must be drivers, keepers or failover; leave it out for all" >&2; exit 2; }
 . tools/need.sh
 . tools/databases.sh
 
@@ -24,7 +26,7 @@ newer_databases
 
 flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 20m)")
 [ -z "${RUN:-}" ] || flags+=(-run "$RUN")
-if [ "${PART:-}" != keepers ]; then
+if [ "${PART:-drivers}" = drivers ]; then
 	# The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.
 	go test -tags e2e,planted -p 3 "${flags[@]}" "${drivers[@]/#/./unitization/fence/}"
 	[ -z "$PENTAD_POSTGRES_18_BIN" ] || PATH=$PENTAD_POSTGRES_18_BIN:$PATH go test -tags e2e,planted "${flags[@]}" ./unitization/fence/postgres
@@ -33,11 +35,15 @@ if [ "${PART:-}" != keepers ]; then
 	PENTAD_JDBC=$(tools/jdbc.sh) go test -tags e2e "${flags[@]}" ./internal/foundation/deadpeer
 fi
 [ "${PART:-}" != drivers ] || exit 0
+go build -o .bin/pentad ./cmd/pentad
+if [ "${PART:-}" != keepers ]; then
+	PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" -run "^TestFailover.*(${RUN:-})" ./e2e-multicluster/stores
+fi
+[ "${PART:-}" != failover ] || exit 0
 # The keeper's other tests need no servers, and are part of make test.
 go test -tags e2e,planted "${flags[@]}" -run "${RUN:-TestKeepersWith}" ./unitization/keeper
 # These stores run under real servers, agents and keepers.
-[ -n "${ALL:-}" ] || flags+=(-skip Patroni)
-go build -o .bin/pentad ./cmd/pentad
+flags+=(-skip "^TestFailover$([ -n "${ALL:-}" ] || echo '|Patroni')")
 PENTAD_BINARY=$PWD/.bin/pentad go test -tags e2e "${flags[@]}" ./e2e-multicluster/stores
 # Members have slots only from version 17 on.
 [ -z "$PENTAD_POSTGRES_18_BIN" ] || [ -n "${RUN:-}" ] ||

@@ -80,6 +80,7 @@ console() { step "the console in a real browser" make e2e-console; }
 
 stores() { step "the drivers, with real databases" make e2e-stores PART=drivers; }
 keepers() { step "keepers and whole estates, with real databases" make e2e-stores PART=keepers; }
+failover() { step "automatic failover, with real databases" make e2e-stores PART=failover; }
 
 store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1; }
 

@@ -85,7 +85,9 @@ func (b *bank) story() []step {
 		steps = append(steps, []step{
 			{"outage", "the primaries' region is cut off and nobody moves them: the status must say so", b.storeOutage},
 			{"leader", "SIGKILL of the Raft leader in the middle of planned switchovers", b.killLeaders},
-			{"agent", "SIGKILL of the primaries' agent, which they outlive; then of their relay, until their permits have ended", b.killAgent},
+			{"agent", "SIGKILL of the primaries' agent and relay, which they outlive; then a cut, until their permits have ended", b.killAgent},
+			{"servers", "SIGKILL of all servers; the promises of the other members keep the primaries open", b.killServers},
+			{"promises", "the primaries lose the servers, but not their standbys; a Disaster switchover", b.replacePromised},
 			{"reload", "SIGKILL of the primaries' keepers, and then a reload; the databases go on", b.replaceKeepers},
 			{"keeper", "SIGSTOP of the primaries' keepers and fuses; a Disaster switchover; then they continue", b.stopKeepers},
 			{"replicas", "an administrator writes at replicas; they become primaries only after that is undone", b.writeAtReplicas},

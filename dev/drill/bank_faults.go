@@ -114,12 +114,17 @@ func (b *bank) healRegion(ctx context.Context) error {
 		_, refusal := b.readCopy(ctx, m.Store, m.From, store.Member(m.From).DSN)
 		b.recorder.expect("the old primary of "+m.Store+" serves no reads", refusal != nil, fmt.Sprint(refusal))
 	}
-	if err := b.site.Heal(); err != nil {
+	if err := b.heal(); err != nil {
 		return err
 	}
+	return b.awaitWhole(ctx)
+}
+
+// heal undoes isolate.
+func (b *bank) heal() error {
 	b.staysDown = false
 	b.recorder.mark(report.MarkPolicy, "", "the network is whole again")
-	return b.awaitWhole(ctx)
+	return b.site.Heal()
 }
 
 func (b *bank) storeOutage(ctx context.Context) error {

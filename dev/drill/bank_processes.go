@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/dev/drill/oracle"
@@ -59,13 +60,20 @@ func (b *bank) expectNoOutage(ctx context.Context, what string, fault func() err
 	return nil
 }
 
-// killAgent takes one source of permits from the keepers, and then the other. The same primaries must open again afterwards, with all their data.
+// killAgent takes the sources of permits from the keepers one by one: the agent, the relay, and the other members. The
+// same primaries must open again afterwards, with all their data.
 func (b *bank) killAgent(ctx context.Context) error {
-	if err := b.expectNoOutage(ctx, "its agent", func() error { b.site.Supervisor().Kill(dev.AgentName(b.primary)); return nil }); err != nil {
+	if err := b.outlive(ctx, "its agent", 0, dev.AgentName(b.primary)); err != nil {
 		return err
 	}
+	if err := b.outlive(ctx, "its agent and its relay", 0, dev.RelayName(b.primary, 1)); err != nil {
+		return err
+	}
+
 	from := record.Now()
-	b.site.Supervisor().Kill(dev.RelayName(b.primary, 1))
+	if err := b.isolate(); err != nil {
+		return err
+	}
 	// Each old primary must be back as a closed member, and refuse its clients.
 	if _, err := waitUntil(ctx, 3*permitEnds, bankLooks, func() bool {
 		return !slices.ContainsFunc(b.stores, func(s dev.BankStore) bool {
@@ -76,6 +84,44 @@ func (b *bank) killAgent(ctx context.Context) error {
 		return err
 	}
 	b.expectStopped("the primaries stop writing without permits", b.primary, from)
+
+	if err := b.heal(); err != nil {
+		return err
+	}
+	return b.restartAll(ctx)
+}
+
+// outlive kills processes, and expects no outage for some time and then for the life of a permit.
+func (b *bank) outlive(ctx context.Context, what string, away time.Duration, processes ...string) error {
+	return b.expectNoOutage(ctx, what, func() error {
+		b.site.Supervisor().Kill(processes...)
+		return pause(ctx, away)
+	})
+}
+
+// killServers leaves only the promises of the other members to keep the primaries open.
+func (b *bank) killServers(ctx context.Context) error {
+	away := 2 * time.Minute
+	if b.cfg.Short {
+		away = permitEnds
+	}
+
+	if err := b.outlive(ctx, "all servers", away, b.site.Supervisor().Names(dev.RoleServer)...); err != nil {
+		return err
+	}
+	return b.restartAll(ctx)
+}
+
+// replacePromised runs a Disaster while promises keep the old primaries open, and no order reaches them.
+func (b *bank) replacePromised(ctx context.Context) error {
+	if err := b.outlive(ctx, "its ways to the servers", 0, dev.AgentName(b.primary), dev.RelayName(b.primary, 1)); err != nil {
+		return err
+	}
+	if err := b.disaster(ctx, "promised"); err != nil {
+		return err
+	}
+
+	b.noteFault("promises kept the old primary open until the fence")
 	return b.restartAll(ctx)
 }
 

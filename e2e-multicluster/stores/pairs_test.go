@@ -37,9 +37,14 @@ func start(t *testing.T, bank dev.BankConfig, options ...func(*dev.Config)) *pai
 }
 
 func startPair(t *testing.T, bank dev.BankConfig, options ...func(*dev.Config)) *pair {
-	suite.Need(t, bank.Validate())
 	bank.Pair = true
-	p := &pair{estate: startEstate(t, "pair", &bank, options...)}
+	return startStore(t, "pair", bank, options...)
+}
+
+// startStore is startPair for the first store of any bank.
+func startStore(t *testing.T, name string, bank dev.BankConfig, options ...func(*dev.Config)) *pair {
+	suite.Need(t, bank.Validate())
+	p := &pair{estate: startEstate(t, name, &bank, options...)}
 	p.driver = map[string]string{v1alpha1.DriverPostgres: "pgx", v1alpha1.DriverMySQL: "mysql"}[bank.Driver]
 	p.store = p.site.Bank()[0]
 	p.succeeds("the first primary takes writes", func() error { return p.exec("hz-a", patience, createNotes) })
@@ -79,7 +84,7 @@ func (p *pair) object() *v1alpha1.Store {
 	var s *v1alpha1.Store
 	p.until("the API answers", func() bool {
 		var err error
-		s, err = p.client.Stores().Get(p.Context(), "pair", metav1.GetOptions{})
+		s, err = p.client.Stores().Get(p.Context(), p.name, metav1.GetOptions{})
 		return err == nil
 	})
 	return s

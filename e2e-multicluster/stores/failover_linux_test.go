@@ -1,0 +1,238 @@
+//go:build e2e
+
+package stores
+
+import (
+	"database/sql"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/dev"
+	"pentad.dev/pentad/process/cut"
+	"pentad.dev/pentad/process/suite"
+)
+
+// outlastsFailover is longer than any fault needs to start a failover.
+const outlastsFailover = 15 * time.Second
+
+func withEachDatabase(t *testing.T, test func(*testing.T, dev.BankConfig)) {
+	t.Run("PostgreSQL", func(t *testing.T) { test(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres}) })
+	t.Run("MariaDB", func(t *testing.T) { test(t, dev.BankConfig{Driver: v1alpha1.DriverMySQL}) })
+	t.Run("MySQL", func(t *testing.T) { test(t, dev.BankConfig{Driver: v1alpha1.DriverMySQL, MySQL: true}) })
+}
+
+// arm turns automatic failover on while clients write.
+func (p *pair) arm() *ledger {
+	l := p.startLedger()
+	p.succeeds("the Store has spec.failover", func() error {
+		s := p.object()
+		s.Spec.Failover = &v1alpha1.StoreFailover{WithoutStandby: len(s.Spec.Members) == 2}
+
+		_, err := p.client.Stores().Update(p.Context(), s, metav1.UpdateOptions{})
+		return err
+	})
+
+	p.shows("failover is not armed", "status")
+	p.shows("is armed", "store", "arm", p.name, "--plan-hash", p.object().Status.Failover.PlanHash)
+	l.awaitProtection("hz-a")
+	return l
+}
+
+// awaitProtection waits until a member takes writes, and another one could take over.
+func (l *ledger) awaitProtection(primary string) {
+	l.Helper()
+	l.awaitWrite(primary, time.Now())
+	l.until("a failover could run", func() bool { return l.object().Status.Failover.Target != "" })
+	l.until("no check is red", func() bool {
+		out, _ := l.run("store", "show", l.name)
+		return strings.Contains(out, "takes over") && !strings.Contains(out, "Red")
+	})
+}
+
+func (p *pair) kill(center string) { p.site.Supervisor().Kill(p.keeperOf(center)) }
+
+// signalServer sends a signal to the database's main process, if it runs.
+func (m machine) signalServer(signal syscall.Signal) {
+	data, _ := filepath.EvalSymlinks(m.store.Member(m.center).DataDir)
+	files, _ := filepath.Glob(data + "/*.pid")
+	beside, _ := filepath.Glob(m.dir + "/*pid")
+
+	for _, file := range append(files, beside...) {
+		text, _ := os.ReadFile(file)
+		line, _, _ := strings.Cut(string(text), "\n")
+		if dir, _ := os.Readlink("/proc/" + line + "/cwd"); dir == data {
+			pid, _ := strconv.Atoi(line)
+			_ = syscall.Kill(pid, signal) // it may have ended
+		}
+	}
+}
+
+func TestFailoverOfAPairThatLosesEachMemberInTurn(t *testing.T) {
+	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
+		l := startPair(t, bank).arm()
+
+		l.kill("sh-a")
+		l.awaitWrite("hz-a", time.Now())
+		l.mustRunAlone("hz-a")
+		l.shows("no automatic failover can run", "status")
+		l.powerOn("sh-a")
+		l.awaitProtection("hz-a")
+
+		l.kill("hz-a")
+		l.awaitWrite("sh-a", time.Now())
+		l.mustRunAlone("sh-a")
+		l.powerOn("hz-a")
+		l.awaitProtection("sh-a")
+
+		l.verify("hz-a", "sh-a")
+	})
+}
+
+func TestFailoverAfterAHangOnlyIfTheServerKeepsFailing(t *testing.T) {
+	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
+		l := startPair(t, bank).arm()
+		hz := l.machine("hz-a")
+
+		hz.signalServer(syscall.SIGSTOP)
+		if l.exec("hz-a", time.Second, createNotes) == nil {
+			t.Fatal("the server doesn't hang")
+		}
+		l.succeeds("the keeper has restarted the server", func() error { return l.exec("hz-a", time.Second, createNotes) })
+		l.awaitProtection("hz-a")
+		l.mustNotHaveMoved()
+
+		l.until("the crash loop causes a failover", func() bool {
+			hz.signalServer(syscall.SIGKILL)
+			return l.object().Status.Primary == "sh-a"
+		})
+		l.awaitProtection("sh-a")
+		l.verify("hz-a", "sh-a")
+	})
+}
+
+func TestFailoverFromAFullDisk(t *testing.T) {
+	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
+		p := startPair(t, bank)
+		hz := p.machine("hz-a")
+		hz.moveToSmallDisk()
+		l := p.arm()
+
+		filler, err := os.Create(hz.dir + "/filler")
+		l.must(err)
+		defer filler.Close()
+
+		l.until("the full disk causes a failover", func() bool {
+			for err = nil; !errors.Is(err, syscall.ENOSPC); {
+				_, err = filler.Write(make([]byte, 1<<20))
+			}
+			return l.object().Status.Primary == "sh-a"
+		})
+		l.awaitWrite("sh-a", time.Now())
+
+		l.must(filler.Truncate(0))
+		l.awaitProtection("sh-a")
+		l.verify("hz-a", "sh-a")
+	})
+}
+
+// moveToSmallDisk puts the database and the keeper's files on a file system of their own.
+func (m machine) moveToSmallDisk() {
+	m.powerOff(m.center)
+	m.must(errors.Join(os.Rename(m.dir, m.dir+".old"), os.Mkdir(m.dir, 0o755)))
+
+	suite.Need(m.T, syscall.Mount("tmpfs", m.dir, "tmpfs", 0, "size=768m"))
+	m.Cleanup(func() { _ = syscall.Unmount(m.dir, syscall.MNT_DETACH) })
+
+	m.must(exec.Command("cp", "-a", m.dir+".old/.", m.dir).Run())
+	m.powerOn(m.center)
+}
+
+func TestFailoverOfThreeMembersTakesTheUnitOutOfALostRegion(t *testing.T) {
+	fitsPermits := func(c *dev.Config) { c.ElectionTimeout = 600 * time.Millisecond }
+	l := startStore(t, "sync", dev.BankConfig{Driver: v1alpha1.DriverPostgres}, fitsPermits).arm()
+
+	l.must(l.site.Cut(cut.Between{From: cut.Selector{Region: "hangzhou"}}))
+	l.awaitWrite("sh-a", time.Now())
+	l.must(l.site.Heal())
+	l.awaitProtection("sh-a")
+
+	l.shows(`(?s)rz01\.sh-a.*cause: the keeper`, "switchover", "explain", l.object().Status.Failover.Switchover)
+	l.verify("hz-a", "sh-a")
+}
+
+func TestFailoverIgnoresRestartsMaintenanceAndExhaustedConnections(t *testing.T) {
+	l := startPair(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres}).arm()
+	processes := l.site.Supervisor()
+
+	for _, role := range []dev.Role{dev.RoleServer, dev.RoleAgent, dev.RoleRelay} {
+		processes.Kill(processes.Names(role)...)
+		l.awaitWrite("hz-a", time.Now().Add(outlastsFailover))
+
+		for _, name := range processes.NotRunning() {
+			l.must(processes.Start(name))
+		}
+		l.awaitProtection("hz-a")
+	}
+
+	for _, center := range []string{"hz-a", "sh-a"} {
+		l.powerOff(center)
+		l.powerOn(center)
+		l.awaitProtection("hz-a")
+	}
+
+	for range 5 {
+		l.must(l.site.Cut(cut.Between{From: cut.Selector{Region: "hangzhou"}}))
+		time.Sleep(1500 * time.Millisecond) // the link flaps
+		l.must(l.site.Heal())
+		l.awaitWrite("hz-a", time.Now().Add(time.Second))
+	}
+
+	release := l.exhaustConnections("hz-a")
+	l.awaitWrite("hz-a", time.Now().Add(outlastsFailover))
+	release()
+
+	l.maintenance("have confirmed", "begin pair --member hz-a --reason upgrade")
+	l.kill("hz-a")
+	l.shows(`sh-a +unreachable .* (1[5-9]|[2-5]\d)s`, "store", "show", "pair")
+	l.powerOn("hz-a")
+	l.maintenance("", "end pair")
+	l.awaitProtection("hz-a")
+
+	l.mustNotHaveMoved()
+	l.verify("hz-a")
+}
+
+func (p *pair) exhaustConnections(center string) (release func()) {
+	db := p.open(center)
+	var held []*sql.Conn
+	for conn, err := db.Conn(p.Context()); err == nil; conn, err = db.Conn(p.Context()) {
+		held = append(held, conn)
+	}
+
+	return func() {
+		for _, conn := range held {
+			p.must(errors.Join(conn.PingContext(p.Context()), conn.Close())) // a restart would have ended it
+		}
+		p.must(db.Close())
+	}
+}
+
+func (p *pair) mustNotHaveMoved() {
+	p.Helper()
+	all, err := p.client.Switchovers().List(p.Context(), metav1.ListOptions{})
+	p.must(err)
+
+	for _, o := range all.Items {
+		p.Errorf("got the switchover %s with %v, want none", o.Name, o.Annotations)
+	}
+}
