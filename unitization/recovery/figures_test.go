@@ -81,7 +81,8 @@ func TestEntriesCountForTheRTOButNeverHoldARun(t *testing.T) {
 
 func TestAnIncompleteFigureSaysWhatWasMeasured(t *testing.T) {
 	got := measuredWorld(t, planned, v1alpha1.MeasuredStore{}).settle("run").Figures.RTO
-	if want := "the measured part is 3s, but no keeper or webhook has measured these stores: db"; got.Message != want || got.Value != nil {
+	want := "the measured part is 3s, but no keeper or webhook has measured these stores: db"
+	if got.Message != want || got.Value != nil {
 		t.Errorf("got %+v, want no value and %q", got, want)
 	}
 }
