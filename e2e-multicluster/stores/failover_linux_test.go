@@ -205,7 +205,7 @@ func TestFailoverIgnoresRestartsMaintenanceAndExhaustedConnections(t *testing.T)
 	l.kill("hz-a")
 	l.shows(`sh-a +unreachable .* (1[5-9]|[2-5]\d)s`, "store", "show", "pair")
 	l.powerOn("hz-a")
-	l.maintenance("", "end pair")
+	l.maintenance("is in charge", "end pair")
 	l.awaitProtection("hz-a")
 
 	l.mustNotHaveMoved()
