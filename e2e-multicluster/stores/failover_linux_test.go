@@ -120,6 +120,41 @@ func TestFailoverAfterAHangOnlyIfTheServerKeepsFailing(t *testing.T) {
 	})
 }
 
+func TestFailoverNoticesServersThatOnlySeemToWork(t *testing.T) {
+	l := startPair(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres}).arm()
+
+	// A smart shutdown refuses new connections, and waits for the ledger's.
+	l.machine("hz-a").signalServer(syscall.SIGTERM)
+	l.shows("is shutting down", "store", "show", "pair")
+	l.succeeds("the keeper has restarted the server", func() error { return l.exec("hz-a", time.Second, createNotes) })
+	l.awaitProtection("hz-a")
+	l.mustNotHaveMoved()
+
+	standby := l.open("sh-a")
+	defer standby.Close()
+
+	var receiver int
+	l.must(standby.QueryRow("SELECT pid FROM pg_stat_wal_receiver").Scan(&receiver))
+	l.must(syscall.Kill(receiver, syscall.SIGSTOP))
+	l.awaitProtection("hz-a")
+	l.verify("hz-a")
+}
+
+func TestFailoverRemembersThatThePrimaryRunsWithoutItsKeeper(t *testing.T) {
+	l := startPair(t, dev.BankConfig{Driver: v1alpha1.DriverPostgres}).arm()
+	l.stop()
+	l.must(l.exec("hz-a", patience, "DELETE FROM notes"))
+
+	stop := l.machine("hz-a").restartByHand()
+	l.until("the permit no longer counts", func() bool { return l.object().Status.Unproven == v1alpha1.UnprovenPermit })
+
+	stop() // nobody can tell this from a cut
+	l.shows(`a person must decide.*not known to hold a permit`, "store", "show", "pair")
+
+	l.powerOn("hz-a")
+	l.shows("sh-a takes over", "store", "show", "pair")
+}
+
 func TestFailoverFromAFullDisk(t *testing.T) {
 	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
 		p := startPair(t, bank)

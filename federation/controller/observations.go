@@ -19,11 +19,11 @@ func (n *round) observe() {
 	n.proposals = append(n.proposals, newObservations(n.state, all)...)
 }
 
-// confirmations proposes what the findings of keepers say about the commits of their primaries.
+// confirmations proposes what the findings of keepers say about their primaries.
 func confirmations(state switchover.State, evidence []stores.Evidence) []proposal {
 	var all []switchover.MemberObserved
 	for _, e := range evidence {
-		all = append(all, stores.ObservedCommits(e))
+		all = append(all, stores.ObservedCommits(e), stores.ObservedKeeper(e))
 	}
 
 	return newObservations(state, all)
@@ -46,6 +46,8 @@ func newObservations(state switchover.State, all []switchover.MemberObserved) []
 			HoldsPermit: o.HoldsPermit,
 			Waits:       o.Waits,
 			Alone:       o.Alone,
+			Unkept:      o.Unkept,
+			Kept:        o.Kept,
 		})
 	}
 	if len(batch.Observations) == 0 {

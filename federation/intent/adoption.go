@@ -62,6 +62,8 @@ func (e *entry) observe(observations []*intentpb.MemberObservation) {
 			HoldsPermit: o.GetHoldsPermit(),
 			Waits:       o.GetWaits(),
 			Alone:       o.GetAlone(),
+			Unkept:      o.GetUnkept(),
+			Kept:        o.GetKept(),
 		})
 	}
 }

@@ -43,6 +43,7 @@ var resourcesOfRights = map[string]string{
 		trafficshifts trafficshifts/approve trafficshifts/rollback trafficshifts/resume trafficshifts/end trafficshifts/extend
 		loadtests loadtests/approve loadtests/stop
 		recoveries recoveries/approve recoveries/retry recoveries/skip recoveries/abort recoveryplans/approve recoveryplans/revoke
+		stores/approve stores/revoke
 		applications/approve applications/pause applications/resume applications/rollback applications/retry applications/confirm removals/confirm`,
 	"glass":  "estates/break-glass",
 	"admin":  "centers clusters stores registries estates entries recoveryplans tenants changefreezes",

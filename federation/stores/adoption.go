@@ -24,11 +24,16 @@ func Observed(r *modelpb.StoreReport) switchover.MemberObserved {
 	}
 }
 
+// aboutPrimary returns an observation of the primary that says nothing yet.
+func aboutPrimary(s *v1alpha1.Store) switchover.MemberObserved {
+	token, _ := strconv.ParseUint(s.Status.Token, 10, 64) // it is empty for 0
+	return switchover.MemberObserved{Store: s.Name, Member: s.Status.Primary, Version: s.SpecVersion(), Token: token}
+}
+
 // ObservedCommits returns whether the primary's commits wait for its standbys, according to current findings (OWN-25).
 func ObservedCommits(e Evidence) switchover.MemberObserved {
 	c := checker{Evidence: e, primary: e.member(e.Store.Status.Primary)}
-	o := switchover.MemberObserved{Store: e.Store.Name, Member: c.primary.Center, Version: e.Store.SpecVersion()}
-	o.Token, _ = strconv.ParseUint(e.Store.Status.Token, 10, 64) // it is empty for 0
+	o := aboutPrimary(e.Store)
 
 	checked := slices.ContainsFunc(c.primary.Findings.GetChecks(), func(c *modelpb.StoreCheck) bool {
 		return c.GetName() == fence.CheckReplication

@@ -51,34 +51,39 @@ func PrimaryFailure(e Evidence) string {
 		primary.Center, strings.Join(witnesses, " and "))
 }
 
-// StandbyFailure says why the primary of a pair waits for its standby in vain, or returns an empty string.
-func StandbyFailure(e Evidence) string {
+// StandbyFailure says why the primary of a pair waits for its standby in vain, or returns an empty string. lasted says
+// that a keeper has already seen this for spec.failover.after.
+func StandbyFailure(e Evidence) (cause string, lasted bool) {
 	s := e.Store
 	if len(e.Members) != 2 || !s.Spec.NeedsAllMembers() || s.Status.WithoutStandby || len(s.Spec.Maintenance) > 0 {
-		return ""
+		return "", false
 	}
 
 	primary, standby := e.Members[0], e.Members[1]
 	if standby.Center == s.Status.Primary {
 		primary, standby = standby, primary
 	}
-	if !primary.watches() {
-		return ""
+	// A closed primary may lack writes that only the standby has, and a switchover would give them up (STORE-54).
+	if !primary.watches() || primary.state() != answers.MemberOpen {
+		return "", false
 	}
 
 	finding, failed := standby.reports(fence.CheckFailed)
 	_, lost := primary.reports(fence.CheckUnreachable)
 	_, hang := primary.reports(fence.CheckCommits)
+	_, unacknowledged := primary.reports(fence.CheckReplication)
+	_, astray := standby.reports(fence.CheckRole)
 	_, cutOff := standby.reports(fence.CheckUnreachable)
-	follows := standby.up() && isGreen(standby.Findings, fence.CheckRole) && !cutOff
 
 	switch {
 	case failed:
-		return "the standby in " + standby.Center + " has failed: " + finding
-	case lost && (hang || !follows):
-		return "the primary can't reach its standby in " + standby.Center
+		return "the standby in " + standby.Center + " has failed: " + finding, true
+	case lost && (hang || astray || cutOff || !standby.up()):
+		return "the primary can't reach its standby in " + standby.Center, true
+	case hang || unacknowledged && astray:
+		return "the standby in " + standby.Center + " acknowledges no commits", false
 	}
-	return ""
+	return "", false
 }
 
 // Unfit says why a member can't replace the primary now without a person, or returns an empty string. The text has no

@@ -86,6 +86,9 @@ func (c checker) unacknowledged(see string) *answers.Outage {
 	hang := slices.ContainsFunc(c.primary.Findings.GetChecks(), func(c *modelpb.StoreCheck) bool { return c.GetName() == fence.CheckCommits })
 	if lacking <= 0 || c.Store.Status.WithoutStandby {
 		if hang {
+			if command := c.goOnAlone(); command != "" && !c.Store.Status.WithoutStandby {
+				see += "; to go on without a standby, run `" + command + "`"
+			}
 			return &answers.Outage{Reason: answers.OutageStandbys, Remedy: see, Message: "commits hang, because too few standbys acknowledge them"}
 		}
 		return nil

@@ -8,6 +8,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/unitization/fence"
+	"pentad.dev/pentad/unitization/switchover"
 )
 
 // sightingLasts is how long a standby's findings may still show a primary as open after it has closed.
@@ -58,9 +59,22 @@ func (c checker) unkept() (finding, remedy string) {
 		"if the database was started by hand, stop it and start its keeper; otherwise let the agent reach the keeper"
 }
 
+// ObservedKeeper returns whether the primary runs under its keeper. The log remembers one that doesn't, because that
+// database looks like a dead one as soon as it is cut off (OWN-23).
+func ObservedKeeper(e Evidence) switchover.MemberObserved {
+	c := checker{Evidence: e, primary: e.member(e.Store.Status.Primary)}
+	finding, _ := c.unkept()
+
+	o := aboutPrimary(e.Store)
+	o.Unkept = finding != "" && e.Store.Spec.HoldsPermit
+	o.Kept = c.primary.state() == answers.MemberOpen && c.obeys(c.primary)
+	return o
+}
+
 // outlivesProof returns a red check if a Disaster would take an old primary for closed that is seen to accept writes.
 func (c checker) outlivesProof(move Move) []answers.StoreCheck {
-	trusted := c.Store.ClosesUnreached() || slices.ContainsFunc(move.Spec.OldPrimaries, func(p v1alpha1.OldPrimary) bool {
+	byPermit := c.Store.Spec.HoldsPermit && c.Store.Spec.MaintenanceOf(move.Primary) == nil
+	trusted := byPermit || slices.ContainsFunc(move.Spec.OldPrimaries, func(p v1alpha1.OldPrimary) bool {
 		return p.Store == move.Store && p.Fact != v1alpha1.OldPrimaryBreakGlass
 	})
 

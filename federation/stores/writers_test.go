@@ -31,6 +31,9 @@ func TestADisasterIsRedWhileAPrimaryOutlivesItsKeeper(t *testing.T) {
 	}
 	expect := func(when string, e Evidence, red bool) {
 		t.Helper()
+		if got := ObservedKeeper(e); got.Unkept != red || got.Kept {
+			t.Errorf("%s: got %+v, want unkept %t", when, got, red)
+		}
 		got := notGreen(t, precheck(e, v1alpha1.SwitchoverDisaster, "b").Checks)
 		if o := Outage(e); strings.Contains(got, "Red a proof") != red || strings.Contains(o.Remedy, "Disaster") == red {
 			t.Errorf("%s: got %s and %+v, want red %t", when, got, o, red)

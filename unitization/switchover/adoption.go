@@ -26,6 +26,8 @@ type Adoption struct {
 	Unconfirmed bool `json:",omitempty"`
 	// AloneUnder is the token under which the primary's commits were seen not to wait, until they are seen to wait again.
 	AloneUnder uint64 `json:",omitempty"`
+	// Unkept says that the primary was seen to accept writes without its keeper, and not seen under it since.
+	Unkept bool `json:",omitempty"`
 	// Newcomers lists the members that were added or edited since the primary last obeyed the present spec, sorted.
 	Newcomers []string `json:",omitempty"`
 	// Elastic is the elastic member. It joins without a new Version, so no observation shows that the primary knows it.
@@ -53,6 +55,8 @@ type (
 		Open, HoldsPermit bool
 		// Waits says that its commits waited for enough standbys, and Alone that they did not.
 		Waits, Alone bool
+		// Unkept says that it accepted writes without its keeper, and Kept that its keeper had opened it.
+		Unkept, Kept bool
 	}
 )
 
@@ -91,7 +95,7 @@ func (s *Store) mayIgnorePermit(member string) bool {
 	}
 
 	_, holds := s.Adoption.Holders[member]
-	return !holds
+	return !holds || member == s.Primary && s.Adoption.Unkept
 }
 
 // AwaitsConfirmation reports whether an observation can end the degradation. The first order replaces the primary's
@@ -196,7 +200,10 @@ func (d *draft) memberObserved(e MemberObserved) []Problem {
 	if e.Open && primary && (!store.PrimaryKnown() || len(store.Adoption.Newcomers) > 0) {
 		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.PrimarySeen, a.Newcomers = true, nil })
 	}
-	if e.HoldsPermit && store.needsPermit(e.Member) && store.mayIgnorePermit(e.Member) {
+	if was := store.Adoption.Unkept; primary && store.Accepting && (e.Unkept && !was || e.Kept && was) {
+		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.Unkept = !was })
+	}
+	if _, recorded := store.Adoption.Holders[e.Member]; e.HoldsPermit && store.needsPermit(e.Member) && !recorded {
 		d.editStore(e.Store).editAdoption(func(a *Adoption) { a.Holders = put(a.Holders, e.Member, e.Token) })
 	}
 
@@ -242,6 +249,7 @@ func (s *Store) notePromotion() {
 		a.PrimarySeen = true
 		a.Unconfirmed = false
 		a.Newcomers = nil
+		a.Unkept = false
 
 		if a.Keepers && s.needsPermit(s.Primary) {
 			a.Holders = put(a.Holders, s.Primary, s.Token)

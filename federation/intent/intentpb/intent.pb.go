@@ -1859,6 +1859,8 @@ type MemberObservation struct {
 	HoldsPermit   bool                   `protobuf:"varint,6,opt,name=holds_permit,json=holdsPermit,proto3" json:"holds_permit,omitempty"`
 	Waits         bool                   `protobuf:"varint,7,opt,name=waits,proto3" json:"waits,omitempty"`
 	Alone         bool                   `protobuf:"varint,8,opt,name=alone,proto3" json:"alone,omitempty"`
+	Unkept        bool                   `protobuf:"varint,9,opt,name=unkept,proto3" json:"unkept,omitempty"`
+	Kept          bool                   `protobuf:"varint,10,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1945,6 +1947,20 @@ func (x *MemberObservation) GetWaits() bool {
 func (x *MemberObservation) GetAlone() bool {
 	if x != nil {
 		return x.Alone
+	}
+	return false
+}
+
+func (x *MemberObservation) GetUnkept() bool {
+	if x != nil {
+		return x.Unkept
+	}
+	return false
+}
+
+func (x *MemberObservation) GetKept() bool {
+	if x != nil {
+		return x.Kept
 	}
 	return false
 }
@@ -6349,7 +6365,7 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\"\x90\x01\n" +
 	"\fStoreReports\x127\n" +
 	"\areports\x18\x01 \x03(\v2\x1d.pentad.intent.v1.StoreReportR\areports\x12G\n" +
-	"\fobservations\x18\x02 \x03(\v2#.pentad.intent.v1.MemberObservationR\fobservations\"\xd4\x01\n" +
+	"\fobservations\x18\x02 \x03(\v2#.pentad.intent.v1.MemberObservationR\fobservations\"\x80\x02\n" +
 	"\x11MemberObservation\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x18\n" +
@@ -6358,7 +6374,10 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04open\x18\x05 \x01(\bR\x04open\x12!\n" +
 	"\fholds_permit\x18\x06 \x01(\bR\vholdsPermit\x12\x14\n" +
 	"\x05waits\x18\a \x01(\bR\x05waits\x12\x14\n" +
-	"\x05alone\x18\b \x01(\bR\x05alone\"\x8c\x02\n" +
+	"\x05alone\x18\b \x01(\bR\x05alone\x12\x16\n" +
+	"\x06unkept\x18\t \x01(\bR\x06unkept\x12\x12\n" +
+	"\x04kept\x18\n" +
+	" \x01(\bR\x04kept\"\x8c\x02\n" +
 	"\vStoreReport\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12%\n" +

@@ -91,6 +91,10 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		add(checkDisk(d.data.disks()))
 	}
 	f, err := d.facts(ctx)
+	if err == nil && d.shutsDown() {
+		err = errShutsDown
+		evidence.Admission = fence.Admission{Known: true, RefusesReads: err.Error(), RefusesWrites: err.Error()}
+	}
 	add(d.stalls.observe(time.Now(), f)...)
 	if add(checkServer(evidence.Version, err)); err != nil {
 		return evidence

@@ -2,14 +2,27 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
 )
 
+var errShutsDown = errors.New("the server is shutting down, and refuses new connections")
+
+// shutsDown reports whether the server has begun to stop. A smart shutdown waits for the driver's own sessions for ever.
+func (d *Driver) shutsDown() bool {
+	lock, _ := d.data.lockFile()
+	return lock.stopping
+}
+
 // Ping implements fence.Prober.
 func (d *Driver) Ping(ctx context.Context, member fence.Member) error {
+	if member == self && d.shutsDown() {
+		return errShutsDown
+	}
+
 	err := d.ping(ctx, member)
 	if err != nil && !deadpeer.NoAnswer(err) {
 		return fmt.Errorf("%w: %w", err, fence.ErrInconclusive)

@@ -29,6 +29,9 @@ store, or restore the estate. Arming again lifts the limits that earlier failove
 				return process.Usagef("store %s has nothing to arm: add spec.failover", s.Name)
 			}
 
+			if len(s.Spec.Members) == 2 && s.Spec.NeedsAllMembers() && !s.Spec.Failover.WithoutStandby {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this pair only proposes failovers until you set spec.failover.withoutStandby.")
+			}
 			if decision.PlanHash == "" {
 				if err := confirmFailover(cmd, s); err != nil {
 					return err

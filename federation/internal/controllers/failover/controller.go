@@ -22,6 +22,8 @@ const (
 	messageInterval = 2 * time.Second
 	// linger is how long a failover waits for other stores of its units that may be failing too.
 	linger = 3 * time.Second
+	// findingsLag is how long findings may still show a fault that has ended.
+	findingsLag = 5 * time.Second
 	// withdrawAfter is how long a failure must be gone until its proposal is withdrawn.
 	withdrawAfter = 5 * time.Second
 	// openEnded is the time until a failover's deadline. A rollback would give the store back to the failed member.
@@ -80,6 +82,8 @@ type reconciler struct {
 	// proposed says that the present failure has had its proposal. One that a person has dismissed doesn't return.
 	proposed bool
 	wrote    time.Time
+	// stalled is when a fresh failure of a standby began, and maintained when a member was last in maintenance.
+	stalled, maintained time.Time
 }
 
 type request = contract.Request[*v1alpha1.Store]
@@ -87,7 +91,7 @@ type request = contract.Request[*v1alpha1.Store]
 func (c *reconciler) reconcile(_ context.Context, r request) (contract.Result, error) {
 	status := &r.Object.Status
 	if status.Failover == nil || status.Switchover != "" || status.State != v1alpha1.StoreOpen {
-		c.failingSince, c.proposed, c.wrote = time.Time{}, false, time.Time{}
+		*c = reconciler{evidence: c.evidence, unserved: c.unserved}
 		return contract.Result{}, nil
 	}
 
@@ -110,6 +114,9 @@ func (c *reconciler) next(r request) (*v1alpha1.FailoverStatus, *v1alpha1.Switch
 	v, f := r.View, r.Object.Status.Failover.DeepCopy()
 	all := c.evidence.get(v, r.Now)
 	d := judge(v, all[r.Object.Name], r.Now)
+	if c.tooEarly(r, d) {
+		return f, nil
+	}
 	c.track(r, d)
 
 	f.AwaitsMembers = f.AwaitsMembers && !stores.Whole(all[r.Object.Name])
@@ -140,6 +147,22 @@ func (c *reconciler) next(r request) (*v1alpha1.FailoverStatus, *v1alpha1.Switch
 	return f, nil
 }
 
+// tooEarly reports whether the standby of a pair gets more time. The primary's keeper doesn't know of the standby's
+// maintenance, so it has counted that time too.
+func (c *reconciler) tooEarly(r request, d verdict) bool {
+	if len(r.Object.Spec.Maintenance) > 0 {
+		c.maintained = r.Now
+	}
+	if !d.fresh {
+		c.stalled = time.Time{}
+	} else if c.stalled.IsZero() {
+		c.stalled = r.Now
+	}
+
+	patience := r.Object.Spec.FailoverAfter() + findingsLag
+	return d.move.Target == d.move.Primary && min(r.Now.Sub(c.maintained), r.Now.Sub(c.stalled)) < patience
+}
+
 // track follows the present failure. A new leader takes a waiting proposal as its start.
 func (c *reconciler) track(r request, d verdict) {
 	waits := proposal(r.View, r.Object.Status.Failover) != nil
@@ -166,7 +189,7 @@ func withSiblings(v contract.View, d verdict, all map[string]stores.Evidence, no
 		}
 
 		switch other := judge(v, all[name], now); {
-		case other.runs():
+		case other.runs() && !other.fresh:
 			together = append(together, other)
 		case other.cause == "" && other.move.Primary == d.move.Primary:
 			complete = false

@@ -38,6 +38,8 @@ const (
 	cutOff        // it doesn't reach the primary
 	behind        // it lags by an hour
 	older         // its keeper knows no failover
+	stalled       // its commits hang
+	closed        // it is a primary that has not opened since a restart
 )
 
 // estate runs the controllers in simulated time. The test plays the keepers, and the steps of switchovers.
@@ -119,13 +121,16 @@ func (e *estate) evidence(lookup v1alpha1.Lookup) (all []stores.Evidence) {
 
 func (e *estate) member(s *v1alpha1.Store, spec v1alpha1.StoreMember) stores.Member {
 	own, primary := e.faultOf(s.Name, spec.Center), spec.Center == s.Status.Primary
-	m := stores.Member{StoreMember: spec, Heard: true, Findings: &modelpb.StoreFindings{Open: primary}}
+	m := stores.Member{StoreMember: spec, Heard: true, Findings: &modelpb.StoreFindings{Open: primary && own != closed}}
 	add := func(name string, light modelpb.StoreLight) {
 		m.Findings.Checks = append(m.Findings.Checks, &modelpb.StoreCheck{Name: name, Light: light})
 	}
 
 	add(fence.CheckOrder, modelpb.StoreLight_STORE_LIGHT_GREEN)
 	add(fence.CheckRole, modelpb.StoreLight_STORE_LIGHT_GREEN)
+	if own == stalled {
+		add(fence.CheckCommits, modelpb.StoreLight_STORE_LIGHT_YELLOW)
+	}
 	switch own {
 	case dead, silent:
 		m.Silence = time.Minute

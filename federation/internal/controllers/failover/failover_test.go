@@ -132,6 +132,13 @@ func TestAFailoverThatNeedsAPersonIsProposedAndThenWithdrawn(t *testing.T) {
 		"withoutStandby":  func(e *estate) { e.protect("db", synchronous("hz-a", "sh-a")) },
 		"is Asynchronous": func(e *estate) { e.protect("db", asynchronous(false)) },
 		"lossLimit":       func(e *estate) { e.protect("db", asynchronous(true)); e.set("sh-a", behind) },
+		"not known to hold": func(e *estate) {
+			e.protect("db", trio())
+			e.report(&intentpb.StoreReports{Observations: []*intentpb.MemberObservation{
+				{Store: "db", Member: "hz-a", Version: e.store("db").SpecVersion(), Unkept: true},
+				{Store: "db", Member: "hz-a", Version: e.store("db").SpecVersion(), Open: true, HoldsPermit: true}, // an old report
+			}})
+		},
 		"alice has paused": func(e *estate) {
 			e.protect("db", trio())
 			pause := map[string]string{v1alpha1.PauseAnnotation: time.Now().UTC().Format(time.RFC3339) + " alice"}
@@ -185,6 +192,40 @@ func TestAPairThatRunsAloneNeverFailsOverByItself(t *testing.T) {
 		e.set("sh-a", healthy)
 		e.set("hz-a", dead)
 		e.want(red, "degraded", done, proposed)
+	})
+}
+
+func TestAPairGivesItsStandbyTimeAfterAMaintenanceOrAStall(t *testing.T) {
+	for _, begin := range []func(*estate){
+		func(e *estate) { e.faults.Store("db/hz-a", stalled) },
+		func(e *estate) {
+			e.edit(func(s *v1alpha1.StoreSpec) {
+				s.Maintenance = []v1alpha1.MemberMaintenance{{Center: "sh-a", Since: metav1.Now()}}
+			})
+			e.set("sh-a", dead)
+			e.edit(func(s *v1alpha1.StoreSpec) { s.Maintenance = nil })
+		},
+	} {
+		run(t, func(e *estate) {
+			e.protect("db", pair())
+			begin(e)
+
+			pass(8 * time.Second)
+			if name := e.store("db").Status.Switchover; name != "" {
+				e.Fatalf("%s has begun too early", name)
+			}
+			pass(4 * time.Second)
+			e.want(yellow, "runs", running)
+		})
+	}
+}
+
+func TestAClosedPrimaryDoesNotGoOnAlone(t *testing.T) {
+	run(t, func(e *estate) {
+		e.protect("db", pair())
+		e.set("hz-a", closed)
+		e.set("sh-a", dead)
+		e.want(red, "sh-a is down")
 	})
 }
 

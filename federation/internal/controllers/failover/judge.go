@@ -17,6 +17,8 @@ type verdict struct {
 	store *v1alpha1.Store
 	// cause describes the failure. It is empty if there is none.
 	cause string
+	// fresh says that no keeper has measured how long the failure has lasted.
+	fresh bool
 	// move has no Target if no member could take over, not even with a person's approval.
 	move switchover.StoreMove
 	// obstacle says why the move can't run by itself.
@@ -34,8 +36,8 @@ func judge(v contract.View, e stores.Evidence, now time.Time) verdict {
 		WithoutStandby: len(e.Members) == 2 && e.Store.Spec.NeedsAllMembers(),
 	}}
 
-	if lost := stores.StandbyFailure(e); d.cause == "" && lost != "" {
-		d.cause, d.move.Target = lost, d.move.Primary
+	if lost, lasted := stores.StandbyFailure(e); d.cause == "" && lost != "" {
+		d.cause, d.fresh, d.move.Target = lost, !lasted, d.move.Primary
 		d.obstacle = needsPerson(v, s, d.move, now)
 		return d
 	}

@@ -49,6 +49,7 @@ func act(v contract.View, s *v1alpha1.Store, a contract.Action) field.ErrorList 
 	f, hash := s.Status.Failover, a.Body.(*v1alpha1.StoreDecision).PlanHash
 
 	switch {
+	case f == nil && a.Name == v1alpha1.StoreRevoke:
 	case f == nil:
 		return field.ErrorList{field.Required(field.NewPath("spec", "failover"), "the Store has none: add it first")}
 	case a.Name == v1alpha1.StoreRevoke:
