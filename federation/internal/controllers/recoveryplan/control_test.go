@@ -9,7 +9,9 @@ import (
 )
 
 func (e *estate) freeze() {
-	e.Create("sale", &v1alpha1.ChangeFreeze{Spec: v1alpha1.ChangeFreezeSpec{Environments: []string{v1alpha1.Production}, End: "2099-01-01T00:00:00Z"}})
+	e.Create("sale", &v1alpha1.ChangeFreeze{
+		Spec: v1alpha1.ChangeFreezeSpec{Environments: []string{v1alpha1.Production}, End: "2099-01-01T00:00:00Z"},
+	})
 }
 
 func TestAFreezeSkipsADrill(t *testing.T) {

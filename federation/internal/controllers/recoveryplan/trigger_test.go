@@ -64,8 +64,10 @@ func TestAProposalEndsWhenItsRegionReturns(t *testing.T) {
 
 func TestATriggerSaysWhyItDoesNotFire(t *testing.T) {
 	for want, prepare := range map[string]func(*estate){
-		"until this spec is approved":    (*estate).edit,
-		"pentad recovery arm hz":         func(e *estate) { e.Must(e.decide(e.plan("hz"), v1alpha1.RecoveryRevoke, v1alpha1.RecoveryDecision{})) },
+		"until this spec is approved": (*estate).edit,
+		"pentad recovery arm hz": func(e *estate) {
+			e.Must(e.decide(e.plan("hz"), v1alpha1.RecoveryRevoke, v1alpha1.RecoveryDecision{}))
+		},
 		"agents of region sz are silent": func(e *estate) { e.kill("sz") },
 		"by-hand is leaving it":          func(e *estate) { e.start("hz", v1alpha1.SwitchoverDisaster) },
 		"by-hand has left it":            func(e *estate) { e.start("hz", v1alpha1.SwitchoverPlanned) },

@@ -64,7 +64,8 @@ func (e *estate) delete(kind, name string) error {
 	if !ok {
 		e.Fatalf("there is no %s %s", kind, name)
 	}
-	return e.Do(&intentpb.Command{Operation: &intentpb.Command_Delete{Delete: &intentpb.Delete{Kind: kind, Name: name, ExpectRevision: stored.Revision}}})
+	deletion := &intentpb.Delete{Kind: kind, Name: name, ExpectRevision: stored.Revision}
+	return e.Do(&intentpb.Command{Operation: &intentpb.Command_Delete{Delete: deletion}})
 }
 
 func (e *estate) removals() []*v1alpha1.Removal {
