@@ -30,7 +30,7 @@ build() { make --no-print-directory VERSION="$version" BIN="$scratch" "$@"; }
 
 arches=()
 for platform in "${platforms[@]}"; do
-	GOOS=${platform%/*} GOARCH=${platform#*/} build package | sed '/^created /d'
+	GOOS=${platform%/*} GOARCH=${platform#*/} build package | grep --line-buffered -v '^created '
 	mv "$scratch"/package/pentad[-_]* "$files"
 	SYFT_CHECK_FOR_APP_UPDATE=false "$syft" scan "file:$scratch/package/pentad" --source-name pentad --source-version "$version" \
 		--output "spdx-json=$files/pentad-$version-${platform/\//-}.spdx.json"
