@@ -64,10 +64,11 @@ func (c checker) unkept() (finding, remedy string) {
 func ObservedKeeper(e Evidence) switchover.MemberObserved {
 	c := checker{Evidence: e, primary: e.member(e.Store.Status.Primary)}
 	finding, _ := c.unkept()
+	_, failed := c.primary.reports(fence.CheckFailed) // the keeper could not start its server beside the other one
 
 	o := aboutPrimary(e.Store)
 	o.Unkept = finding != "" && e.Store.Spec.HoldsPermit
-	o.Kept = c.primary.state() == answers.MemberOpen && c.obeys(c.primary)
+	o.Kept = c.primary.state() == answers.MemberOpen && c.obeys(c.primary) && !failed
 	return o
 }
 

@@ -17,6 +17,8 @@ type health struct {
 	// first and last are the times of the server's faults that belong together, and fault is the last one.
 	first, last time.Time
 	fault       error
+	// relapsed says that the server has worked between two of these faults.
+	relapsed bool
 	// works is the time since which the member has been open and has answered, or zero.
 	works time.Time
 	// answered says that the running server has answered since its start. Until then it may be recovering.
@@ -29,7 +31,9 @@ type health struct {
 // noteFault records a crash, a failed start, a failed opening, or a restart because of a hang.
 func (h *health) noteFault(err error, now time.Time) {
 	if h.first.IsZero() {
-		h.first = now
+		h.first, h.relapsed = now, false
+	} else if !h.works.IsZero() {
+		h.relapsed = true
 	}
 	h.last = now
 	h.fault = err
@@ -56,7 +60,7 @@ func (h *health) noteWorking(now time.Time) {
 func (h *health) hangs(after time.Duration) bool { return h.silent.lasted >= max(after, leastHang) }
 
 // failure says why the member has failed, or returns nil. A server in a crash loop works for moments, so it stays failed
-// until it has had a stable run.
+// until it has had a stable run. One that works for the first time after its faults has been repaired.
 func (h *health) failure(after time.Duration, now time.Time) error {
 	patience := after
 	if !isDiskFault(h.diskError) {
@@ -66,7 +70,7 @@ func (h *health) failure(after time.Duration, now time.Time) error {
 		return fmt.Errorf("its disk takes no writes: %w", h.diskError)
 	}
 
-	stable := !h.works.IsZero() && now.Sub(h.works) >= stableRun
+	stable := !h.works.IsZero() && (!h.relapsed || now.Sub(h.works) >= stableRun)
 	if h.fault != nil && h.last.Sub(h.first) >= after && !stable {
 		return fmt.Errorf("its server fails again after a restart: %w", h.fault)
 	}
