@@ -22,6 +22,7 @@ doc=$FILES/share/doc/pentad
 install -D -m 755 "$program" "$FILES/bin/pentad$(go env GOEXE)"
 install -D -m 644 -t "$FILES/share/pentad" ops/package/{alerts.yaml,dashboard.json}
 [ "$GOOS" != linux ] || install -D -m 644 -t "$FILES/lib/systemd/system" ops/package/systemd/*.service
+[ "$GOOS" != linux ] || install -m 644 -t "$FILES/share/pentad" ops/package/needrestart.conf
 git ls-files docs '*.md' unitization/fence/webhook/doc.go | while read -r file; do install -D -m 644 "$file" "$doc/$file"; done
 ops/package/licences.sh >"$doc/copyright"
 find "$FILES" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +

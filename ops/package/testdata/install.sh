@@ -30,4 +30,19 @@ chroot "$root" env -u TMPDIR bash -euxo pipefail -c '
 	grep disable /calls
 	[ ! -e /usr/bin/pentad ]
 	[ -e /etc/pentad/server/server.yaml ]
+
+	for before in "groupadd --system pentad" "useradd --system --gid nogroup pentad"; do
+		userdel pentad
+		! getent group pentad || groupdel pentad
+		rm -r /etc/pentad
+		$before
+		$install $package
+		setpriv --reuid pentad --regid "$(id -g pentad)" --init-groups ls /etc/pentad/server
+	done
+
+	if [[ $package = *.deb ]]; then
+		dpkg-statoverride --update --add root adm 750 /etc/pentad/relay
+		$install $package
+		[ "$(stat -c %G /etc/pentad/relay)" = adm ]
+	fi
 '
