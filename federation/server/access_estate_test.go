@@ -106,7 +106,11 @@ func TestEveryRoleHasExactlyItsRights(t *testing.T) {
 				}
 				for _, verb := range resource.Verbs {
 					needs := rightFor(t, resource.Name, verb)
-					e.tryVerb(group, verb, resource.Name, kind, "shop", hasWord(has.shop, needs))
+					inShop := hasWord(has.shop, needs)
+					if hasWord("stores/approve stores/revoke", resource.Name) { // the store has a member in the bank's cluster
+						inShop = inShop && hasWord(has.bank, needs)
+					}
+					e.tryVerb(group, verb, resource.Name, kind, "shop", inShop)
 					e.tryVerb(group, verb, resource.Name, kind, "bank", hasWord(has.bank, needs))
 				}
 			}
