@@ -35,7 +35,8 @@ func AdminPages(data string) (map[string]string, error) {
 		}
 	}
 	if len(pages) == 0 {
-		return nil, process.Usagef("data folder %q contains no estate: start one with pentad dev, or pass the addresses of admin pages", data)
+		return nil, process.Usagef("data folder %q contains no estate: start one with pentad dev, set KUBECONFIG, "+
+			"or pass the addresses of admin pages, such as 127.0.0.1:7403", data)
 	}
 	return pages, nil
 }
