@@ -49,6 +49,11 @@ func (s *backups) backUp(ctx context.Context) (write func(io.Writer) error, err 
 	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
+	return s.copyState()
+}
+
+// copyState is like backUp for this server's replica as it is, which may be behind.
+func (s *backups) copyState() (write func(io.Writer) error, err error) {
 	_, _, term := s.node.Leader()
 	return prepareBackup(s.machine, backup.Header{
 		Cluster: s.node.Folder().Cluster, Server: s.config.Name, Term: term, Taken: time.Now(),

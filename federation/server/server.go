@@ -57,7 +57,7 @@ func New(config Config, log *slog.Logger) (_ *Server, err error) {
 	if s.raftID, err = config.load("raftCertificates", config.RaftCertificates); err != nil {
 		return nil, err
 	}
-	if err = errors.Join(config.checkAPIClientCA(), config.checkSigning(), config.Console.check()); err != nil {
+	if err = errors.Join(config.checkAPIClientCA(), config.checkSigning(), config.Console.check(), config.checkNotRescued()); err != nil {
 		return nil, err
 	}
 	if s.cut, err = cut.FromEnv(config.Place); err != nil {
@@ -194,7 +194,11 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.loadHistory.Run(ctx) })
 	group.Go(func() error { return s.serviceList.Run(ctx) })
 	group.Go(func() error { s.trail.Run(ctx, s.log); return nil })
+	group.Go(func() error { return s.watchLog(ctx) })
 	err := group.Wait()
+	if errors.Is(err, errLogDeleted) {
+		return s.rescue()
+	}
 	if errors.Is(err, ErrRemoved) {
 		s.log.Warn("the server has stopped for good, and its data folder can't be used again: "+
 			"to let it join again, empty the folder and "+howToJoin, "reason", err)
