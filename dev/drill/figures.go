@@ -30,7 +30,7 @@ func (d *Drill) collectFigures(ctx context.Context) {
 				*o = *read
 				d.recorder.updateClaim(o)
 			}
-			complete = complete && o.Status.Figures.RTO.Value != nil && o.Status.Figures.RPO.Value != nil
+			complete = complete && o.Status.Figures.RPO.Value != nil
 		}
 		return complete
 	})

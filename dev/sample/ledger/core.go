@@ -60,9 +60,8 @@ type core struct {
 	problem     string
 	accepting   uint64 // 1 + the token under which it accepts writes; 0: it accepts none
 
-	// journal is nil in a core that doesn't measure. opening is the order whose pause is not measured yet.
+	// journal is nil in a core that doesn't measure.
 	journal *journal
-	opening fence.Request
 }
 
 // link is what a claiming member or a primary knows about another member.
@@ -208,7 +207,6 @@ func (c *core) refresh() {
 	if is != 0 {
 		event.What, event.Token = Opened, is-1
 		c.must(c.disk.note(event))
-		c.measurePause()
 	}
 	c.accepting = is
 }
