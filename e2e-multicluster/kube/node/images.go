@@ -293,8 +293,10 @@ func unpack(root *os.Root, header *tar.Header, content io.Reader) error {
 	default:
 		return nil // devices: containers get this machine's
 	}
-	if err := root.Chown(name, header.Uid, header.Gid); err != nil {
-		return err
+	if os.Geteuid() == 0 { // only root can give a file away
+		if err := root.Chown(name, header.Uid, header.Gid); err != nil {
+			return err
+		}
 	}
 	return root.Chmod(name, mode.Perm()|mode&(os.ModeSetuid|os.ModeSetgid|os.ModeSticky))
 }
