@@ -93,7 +93,9 @@ var walls = []wall{
 	{"federation/identity", []string{"process"}},
 	{"federation/identity/revocation", []string{"federation/identity", "federation/feed", "federation/model"}},
 	{"federation/backup", nil},
-	{"federation/sim", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev/sample"}},
+	{"federation/sim", []string{
+		"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev/sample", "internal/control/keeperhost",
+	}},
 	{"federation/registries", []string{"federation/feed", "federation/model", "crds"}},
 	{"federation/stores", []string{
 		"federation/feed", "federation/model", "crds", "unitization/fence", "unitization/recovery",
@@ -132,7 +134,8 @@ var walls = []wall{
 	{"unitization", []string{"unitization", "process/backoff", "process/peering"}},
 	{"unitization/guard", []string{"unitization", "process/backoff", "internal/foundation/mark"}},
 	{"unitization/loadtest", []string{"internal/foundation/mark"}},
-	{"unitization/keeper", []string{"unitization", "federation/identity", "process"}},
+	{"unitization/keeper", []string{"unitization", "federation/identity", "process", "internal/control/keeperhost"}},
+	{"internal/control/keeperhost", []string{"unitization", "federation/identity"}},
 	{"unitization/keeper/fuse", []string{"process"}},
 	{"unitization/keeper/tokenfile", []string{"unitization/fence", "process"}},
 	{"unitization/keeper/link", []string{

@@ -38,7 +38,7 @@ func PrimaryFailure(e Evidence) string {
 		if !m.watches() || e.Store.Spec.MaintenanceOf(m.Center) != nil {
 			continue
 		}
-		if _, lost := m.reports(fence.CheckUnreachable); !lost {
+		if _, lost := m.reports(fence.CheckUnreachable); !lost && !needsNoWitness.Active() {
 			return ""
 		}
 		witnesses = append(witnesses, m.Center)

@@ -34,4 +34,14 @@ type breakage struct {
 	armsLate planted.Fault
 	// disarmsEarly stops the fuse when a Fence begins.
 	disarmsEarly planted.Fault
+	// ignoresPromises lets a primary halt although all members promise (STORE-58).
+	ignoresPromises planted.Fault
+	// onePromise takes the promise of one member for a permit (STORE-58).
+	onePromise planted.Fault
+	// promisesAlways promises whatever the newest order is (STORE-58).
+	promisesAlways planted.Fault
+	// fencesEarly reports a fence while a promise lasts (STORE-59).
+	fencesEarly planted.Fault
+	// staysInFence lets a failed primary report its fence (STORE-63).
+	staysInFence planted.Fault
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/control/keeperhost"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
 	"pentad.dev/pentad/unitization/fence"
@@ -46,6 +47,8 @@ type Keeper struct {
 	member  *member
 	link    *link.Server
 	cut     *cut.Cut
+	// host is zero except in simulations.
+	host keeperhost.Host
 }
 
 // New opens the data folder and the listeners, and Run closes them. command starts the database's server. It must be empty for a driver whose

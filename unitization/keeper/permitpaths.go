@@ -27,6 +27,7 @@ func (k *Keeper) dialPermits(holder permit.Holder, metrics prometheus.Registerer
 			config.Peers = append(config.Peers, stream.Peer{Name: address, Address: address, TLS: k.identity.Client(role)})
 		}
 		config.Holder, config.Log = holder, k.log.With("from", string(role))
+		config.Dial, config.Clock = k.host.Dial, k.host.Clock
 		config.Open = &permitpb.Open{
 			Holder: permitpb.Holder_HOLDER_STORE, Name: k.config.Store + "." + k.config.Center, Center: k.config.Center, Stores: []string{k.config.Store},
 		}

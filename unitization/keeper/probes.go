@@ -192,7 +192,7 @@ func (m *member) standsAside(step fence.Step) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if step.ReliesOnPermit() && time.Now().Before(m.asideUntil) {
+	if step.ReliesOnPermit() && time.Now().Before(m.asideUntil) && !m.core.broken.staysInFence.Active() {
 		return errors.New("the member is closed, but it has failed, so the switchover goes on with the other members")
 	}
 	return nil

@@ -24,6 +24,7 @@ func (c *core) mayPromise(primary string, token uint64) error {
 	}
 
 	switch {
+	case c.broken.promisesAlways.Active():
 	case !c.mark.Ordered:
 		return errors.New("the member has had no order yet")
 	case c.mark.Stray:
@@ -53,7 +54,7 @@ func (m *member) outlastPromises(ctx context.Context, step fence.Step) error {
 	last := m.promised
 	m.mu.Unlock()
 
-	if last == (permit.Instant{}) || !step.ReliesOnPermit() {
+	if last == (permit.Instant{}) || !step.ReliesOnPermit() || m.core.broken.fencesEarly.Active() {
 		return nil
 	}
 	for {
@@ -128,7 +129,7 @@ func (p *permits) takesPromise(from fence.Member) bool {
 func (p *permits) promised(from fence.Member, token uint64, asked permit.Instant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if token != p.token || !p.takesPromise(from) {
+	if token != p.token || !p.takesPromise(from) || p.broken.ignoresPromises.Active() {
 		return
 	}
 
@@ -137,7 +138,7 @@ func (p *permits) promised(from fence.Member, token uint64, asked permit.Instant
 	p.promises.ends[from] = end
 
 	for _, other := range p.promises.from {
-		if theirs := p.promises.ends[other]; theirs.Before(end) {
+		if theirs := p.promises.ends[other]; theirs.Before(end) && !p.broken.onePromise.Active() {
 			end = theirs
 		}
 	}

@@ -59,6 +59,8 @@ const (
 	brokenGuaranteeKept
 	// brokenGuaranteedAtOnce ends the degradation with the order to wait for standbys, instead of its report (rule 47 of stores).
 	brokenGuaranteedAtOnce
+	// brokenNewcomerTrusted lets the fence of a new member end the promises of earlier lists (STORE-60).
+	brokenNewcomerTrusted
 )
 
 func (b breakage) has(rule breakage) bool { return planted.Enabled && b&rule != 0 }

@@ -24,6 +24,8 @@ func Plant(rule string) (undo func()) {
 		"brokenAckOfAnyFreeze":       brokenAckOfAnyFreeze,
 		"brokenClosedNotConcerned":   brokenClosedNotConcerned,
 		"brokenOneIsEnough":          brokenOneIsEnough,
+		"brokenGuaranteeKept":        brokenGuaranteeKept,
+		"brokenNewcomerTrusted":      brokenNewcomerTrusted,
 	}[rule]
 	if !ok {
 		panic(fmt.Sprintf("switchover: no rule %q", rule))

@@ -5,7 +5,7 @@ import "slices"
 // listed reports whether the primary is known to need a member's promise, whichever list of members it uses (STORE-60).
 func (s *Store) listed(member string) bool {
 	a := s.Adoption
-	return member != s.Primary && member != a.Elastic && !slices.Contains(a.Newcomers, member)
+	return member != s.Primary && member != a.Elastic && (!slices.Contains(a.Newcomers, member) || always.has(brokenNewcomerTrusted))
 }
 
 // promisesEndBy reports whether the fence of some members ends the promises that may keep the primary open. A member

@@ -184,7 +184,7 @@ func withSiblings(v contract.View, d verdict, all map[string]stores.Evidence, no
 	together, complete := []verdict{d}, true
 
 	for _, name := range siblings(v, d.store.Name) {
-		if s := all[name].Store; !armed(v, s) || s.Status.Switchover != "" {
+		if s := all[name].Store; !armed(v, s) || s.Status.Switchover != "" || ignoresSiblings.Active() {
 			continue
 		}
 

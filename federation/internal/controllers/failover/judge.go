@@ -86,7 +86,7 @@ func candidates(v contract.View, s *v1alpha1.Store) []string {
 	}
 
 	distance := func(center string) (d int) {
-		if regionOf(v, center) != regionOf(v, s.Status.Primary) {
+		if regionOf(v, center) != regionOf(v, s.Status.Primary) && !ignoresRegions.Active() {
 			d += 2
 		}
 		if !slices.Contains(active, center) {

@@ -22,7 +22,7 @@ const (
 )
 
 func armed(v contract.View, s *v1alpha1.Store) bool {
-	return changecontrol.Armed(v.Lookup(), v.Incarnation(), s)
+	return changecontrol.Armed(v.Lookup(), v.Incarnation(), s) || needsNoApproval.Active() && s.Status.Failover != nil
 }
 
 func armCommand(s *v1alpha1.Store) string { return "`pentad store arm " + s.Name + "`" }
@@ -111,6 +111,9 @@ func own(v contract.View, s *v1alpha1.Store, owned v1alpha1.Object) (string, fie
 			return refuse("store " + move.Store + ": " + why)
 		}
 	}
+	if needsNoApproval.Active() {
+		return "nobody", nil
+	}
 	return s.Status.Failover.Approval.By + " (failover)", nil
 }
 
@@ -141,11 +144,11 @@ func needsPerson(v contract.View, s *v1alpha1.Store, move switchover.StoreMove, 
 		return "the primary is not known to hold a permit: check its keeper and its agent"
 	case !owned.Synchronous && !terms.AcceptDataLoss:
 		return "the store is Asynchronous: make it Synchronous, or set spec.failover.acceptDataLoss"
-	case owned.Synchronous && (!owned.Guaranteed() || owned.Token == 0):
+	case owned.Synchronous && (!owned.Guaranteed() || owned.Token == 0) && !movesDegraded.Active():
 		return "the store is degraded until its standbys have caught up"
 	case f.AwaitsMembers:
 		return "not all members are back since the last failover: repair them, or run " + armCommand(s)
-	case len(f.Recent) >= mostPerHour && now.Sub(f.Recent[0].Time) < time.Hour:
+	case len(f.Recent) >= mostPerHour && now.Sub(f.Recent[0].Time) < time.Hour && !ignoresLimit.Active():
 		return "it has failed over three times within an hour: remove the cause, and run " + armCommand(s)
 	}
 	return ""

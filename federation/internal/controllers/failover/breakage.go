@@ -1,0 +1,17 @@
+package failover
+
+import "pentad.dev/pentad/process/planted"
+
+// Rules that a simulation breaks on purpose. Only Plant sets them.
+var (
+	// needsNoApproval fails over a store that is not armed.
+	needsNoApproval planted.Fault
+	// movesDegraded fails over a degraded store (STORE-61).
+	movesDegraded planted.Fault
+	// ignoresRegions doesn't prefer a target in the primary's region.
+	ignoresRegions planted.Fault
+	// ignoresLimit runs a fourth failover within an hour.
+	ignoresLimit planted.Fault
+	// ignoresSiblings gives each failed store of a unit its own Switchover.
+	ignoresSiblings planted.Fault
+)
