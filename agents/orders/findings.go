@@ -36,6 +36,7 @@ type findings struct {
 	log           *slog.Logger
 	wake          chan struct{}
 	urgent        atomic.Bool
+	timings       timings
 
 	// last is the last answer of the keeper. written is the record in the feed, and writtenAt the time of that write. Only run uses them.
 	last, written *modelpb.StoreFindings
@@ -88,6 +89,7 @@ func (f *findings) update(ctx context.Context) {
 	now := time.Now()
 	if err == nil {
 		f.last = findingsRecord(found)
+		f.timings.addTo(f.last)
 	}
 	record := &modelpb.StoreFindings{Store: f.store, Member: f.member, ReportedUnixMs: now.UnixMilli()}
 	if f.last != nil {

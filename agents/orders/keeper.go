@@ -127,9 +127,12 @@ func (k *keeper) carry(ctx context.Context) (fence.State, error) {
 	if task == nil {
 		return fence.State{}, outdated
 	}
+
+	k.findings.timings.noteSigned(task.Task.Order, time.Now())
 	state, err := k.client.Carry(ctx, task.message, stepWait)
 	k.answered(task, err)
 	if err == nil {
+		k.findings.timings.noteEnded(task.Task.Order, time.Now())
 		k.observe(task, state)
 	}
 	return state, cmp.Or(err, outdated)

@@ -151,6 +151,9 @@ func (m *member) setOrder(o *fence.Order) {
 		m.log.Info("received an order", "action", o.Action.String(), "member", o.Member, "token", o.Token,
 			"switchover", o.Switchover, "step", o.Step, "position", o.Position.String())
 	}
+	if o != nil && m.keeper != nil {
+		m.keeper.findings.timings.noteReceived(*o, o.At(m.spec.Center), time.Now())
+	}
 	m.order = o
 	m.runner.Ordered(o, m.now())
 	m.poke()

@@ -162,6 +162,30 @@ type StoreMove struct {
 	OtherLosses []StoreLoss `json:"otherLosses,omitempty"`
 	// By is Webhook if the store's own webhooks have reported the figures. It is empty for keepers.
 	By string `json:"by,omitempty"`
+	// Waterfall traces the move through all processes, from the freeze until the store opened. Only the explanation of a
+	// switchover has it, and only while the members' agents remember the move.
+	Waterfall []StoreSpan `json:"waterfall,omitempty"`
+}
+
+// The processes in a waterfall.
+const (
+	ProcessServers = "servers"
+	ProcessAgent   = "agent"
+	ProcessKeeper  = "keeper"
+)
+
+// StoreSpan is a time in which one process has worked on a switchover.
+type StoreSpan struct {
+	// Process is ProcessServers, ProcessAgent or ProcessKeeper. Member is the center of the last two.
+	Process string `json:"process"`
+	Member  string `json:"member,omitempty"`
+	// Does describes the work. For a keeper, it is the Step of the member's Parts.
+	Does string `json:"does"`
+	// Start counts from the freeze.
+	Start time.Duration `json:"startNanoseconds"`
+	Took  time.Duration `json:"tookNanoseconds"`
+	// Beside says that the servers didn't wait for this span. The other spans follow each other without a gap.
+	Beside bool `json:"beside,omitempty"`
 }
 
 // StoreLag is the age of the oldest write that a member lacks, and the size of all writes that it lacks.

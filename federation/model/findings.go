@@ -21,6 +21,8 @@ const (
 	MaxStoreChecks = 32
 	MaxStoreMoves  = 8
 	MaxStoreParts  = 32
+	// MaxStoreSteps limits the steps of each move.
+	MaxStoreSteps = 8
 	// MaxStoreSettings limits the settings of a StoreFindings.
 	MaxStoreSettings = 64
 	// MaxStoreName limits the names in a StoreFindings, and MaxStoreText all its other texts. Both are in bytes.
@@ -120,5 +122,16 @@ func (e *findingsErrors) move(path *field.Path, m *modelpb.StoreMove) {
 		e.text(at, "action", part.GetAction(), MaxStoreName)
 		e.text(at, "name", part.GetName(), MaxStoreName)
 		e.duration(at, "took_us", part.GetTookUs(), time.Microsecond)
+	}
+
+	if n := len(m.GetSteps()); n > MaxStoreSteps {
+		e.ErrorList = append(e.ErrorList, field.TooMany(path.Child("steps"), n, MaxStoreSteps))
+		return
+	}
+	for i, step := range m.GetSteps() {
+		at := path.Child("steps").Index(i)
+		e.text(at, "action", step.GetAction(), MaxStoreName)
+		e.duration(at, "signing_us", step.GetSigningUs(), time.Microsecond)
+		e.duration(at, "took_us", step.GetTookUs(), time.Microsecond)
 	}
 }

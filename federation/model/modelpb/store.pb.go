@@ -386,7 +386,9 @@ type StoreMove struct {
 	LastCommitUnixUs int64 `protobuf:"varint,5,opt,name=last_commit_unix_us,json=lastCommitUnixUs,proto3" json:"last_commit_unix_us,omitempty"`
 	OpenedUnixUs     int64 `protobuf:"varint,6,opt,name=opened_unix_us,json=openedUnixUs,proto3" json:"opened_unix_us,omitempty"`
 	// loss is set at a member that has rejoined after it was the primary.
-	Loss          *StoreLoss `protobuf:"bytes,7,opt,name=loss,proto3" json:"loss,omitempty"`
+	Loss *StoreLoss `protobuf:"bytes,7,opt,name=loss,proto3" json:"loss,omitempty"`
+	// steps are the member's steps, as its agent has timed them. Level 6; earlier servers ignore them.
+	Steps         []*StoreStep `protobuf:"bytes,8,rep,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +472,84 @@ func (x *StoreMove) GetLoss() *StoreLoss {
 	return nil
 }
 
+func (x *StoreMove) GetSteps() []*StoreStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+// StoreStep says when an agent handled an order, by its own clock.
+type StoreStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// action is what the order meant for the member.
+	Action         string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	ReceivedUnixUs int64  `protobuf:"varint,2,opt,name=received_unix_us,json=receivedUnixUs,proto3" json:"received_unix_us,omitempty"`
+	// signing_us is the time until a server had signed the task, and took_us the time from then until the keeper had carried it out.
+	SigningUs     uint64 `protobuf:"varint,3,opt,name=signing_us,json=signingUs,proto3" json:"signing_us,omitempty"`
+	TookUs        uint64 `protobuf:"varint,4,opt,name=took_us,json=tookUs,proto3" json:"took_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreStep) Reset() {
+	*x = StoreStep{}
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreStep) ProtoMessage() {}
+
+func (x *StoreStep) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreStep.ProtoReflect.Descriptor instead.
+func (*StoreStep) Descriptor() ([]byte, []int) {
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *StoreStep) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *StoreStep) GetReceivedUnixUs() int64 {
+	if x != nil {
+		return x.ReceivedUnixUs
+	}
+	return 0
+}
+
+func (x *StoreStep) GetSigningUs() uint64 {
+	if x != nil {
+		return x.SigningUs
+	}
+	return 0
+}
+
+func (x *StoreStep) GetTookUs() uint64 {
+	if x != nil {
+		return x.TookUs
+	}
+	return 0
+}
+
 // StorePart is a part of a step, with its time.
 type StorePart struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -482,7 +562,7 @@ type StorePart struct {
 
 func (x *StorePart) Reset() {
 	*x = StorePart{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -494,7 +574,7 @@ func (x *StorePart) String() string {
 func (*StorePart) ProtoMessage() {}
 
 func (x *StorePart) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[4]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -507,7 +587,7 @@ func (x *StorePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorePart.ProtoReflect.Descriptor instead.
 func (*StorePart) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{4}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StorePart) GetAction() string {
@@ -552,7 +632,7 @@ type StoreLoss struct {
 
 func (x *StoreLoss) Reset() {
 	*x = StoreLoss{}
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +644,7 @@ func (x *StoreLoss) String() string {
 func (*StoreLoss) ProtoMessage() {}
 
 func (x *StoreLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_model_modelpb_store_proto_msgTypes[5]
+	mi := &file_federation_model_modelpb_store_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +657,7 @@ func (x *StoreLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreLoss.ProtoReflect.Descriptor instead.
 func (*StoreLoss) Descriptor() ([]byte, []int) {
-	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{5}
+	return file_federation_model_modelpb_store_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StoreLoss) GetToken() uint64 {
@@ -667,7 +747,7 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05light\x18\x02 \x01(\x0e2\x1b.pentad.model.v1.StoreLightR\x05light\x12\x18\n" +
 	"\afinding\x18\x03 \x01(\tR\afinding\x12\x16\n" +
-	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"\xad\x02\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\"\xdf\x02\n" +
 	"\tStoreMove\x12\x1e\n" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +
@@ -677,7 +757,14 @@ const file_federation_model_modelpb_store_proto_rawDesc = "" +
 	"\x05parts\x18\x04 \x03(\v2\x1a.pentad.model.v1.StorePartR\x05parts\x12-\n" +
 	"\x13last_commit_unix_us\x18\x05 \x01(\x03R\x10lastCommitUnixUs\x12$\n" +
 	"\x0eopened_unix_us\x18\x06 \x01(\x03R\fopenedUnixUs\x12.\n" +
-	"\x04loss\x18\a \x01(\v2\x1a.pentad.model.v1.StoreLossR\x04loss\"P\n" +
+	"\x04loss\x18\a \x01(\v2\x1a.pentad.model.v1.StoreLossR\x04loss\x120\n" +
+	"\x05steps\x18\b \x03(\v2\x1a.pentad.model.v1.StoreStepR\x05steps\"\x85\x01\n" +
+	"\tStoreStep\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\tR\x06action\x12(\n" +
+	"\x10received_unix_us\x18\x02 \x01(\x03R\x0ereceivedUnixUs\x12\x1d\n" +
+	"\n" +
+	"signing_us\x18\x03 \x01(\x04R\tsigningUs\x12\x17\n" +
+	"\atook_us\x18\x04 \x01(\x04R\x06tookUs\"P\n" +
 	"\tStorePart\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x17\n" +
@@ -712,28 +799,30 @@ func file_federation_model_modelpb_store_proto_rawDescGZIP() []byte {
 }
 
 var file_federation_model_modelpb_store_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_federation_model_modelpb_store_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_federation_model_modelpb_store_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_federation_model_modelpb_store_proto_goTypes = []any{
 	(StoreLight)(0),       // 0: pentad.model.v1.StoreLight
 	(*StoreFindings)(nil), // 1: pentad.model.v1.StoreFindings
 	(*StoreSetting)(nil),  // 2: pentad.model.v1.StoreSetting
 	(*StoreCheck)(nil),    // 3: pentad.model.v1.StoreCheck
 	(*StoreMove)(nil),     // 4: pentad.model.v1.StoreMove
-	(*StorePart)(nil),     // 5: pentad.model.v1.StorePart
-	(*StoreLoss)(nil),     // 6: pentad.model.v1.StoreLoss
+	(*StoreStep)(nil),     // 5: pentad.model.v1.StoreStep
+	(*StorePart)(nil),     // 6: pentad.model.v1.StorePart
+	(*StoreLoss)(nil),     // 7: pentad.model.v1.StoreLoss
 }
 var file_federation_model_modelpb_store_proto_depIdxs = []int32{
 	3, // 0: pentad.model.v1.StoreFindings.checks:type_name -> pentad.model.v1.StoreCheck
 	4, // 1: pentad.model.v1.StoreFindings.moves:type_name -> pentad.model.v1.StoreMove
 	2, // 2: pentad.model.v1.StoreFindings.settings:type_name -> pentad.model.v1.StoreSetting
 	0, // 3: pentad.model.v1.StoreCheck.light:type_name -> pentad.model.v1.StoreLight
-	5, // 4: pentad.model.v1.StoreMove.parts:type_name -> pentad.model.v1.StorePart
-	6, // 5: pentad.model.v1.StoreMove.loss:type_name -> pentad.model.v1.StoreLoss
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	6, // 4: pentad.model.v1.StoreMove.parts:type_name -> pentad.model.v1.StorePart
+	7, // 5: pentad.model.v1.StoreMove.loss:type_name -> pentad.model.v1.StoreLoss
+	5, // 6: pentad.model.v1.StoreMove.steps:type_name -> pentad.model.v1.StoreStep
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_federation_model_modelpb_store_proto_init() }
@@ -747,7 +836,7 @@ func file_federation_model_modelpb_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_model_modelpb_store_proto_rawDesc), len(file_federation_model_modelpb_store_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -58,7 +58,11 @@ func WriteMeasured(out io.Writer, moves []answers.StoreMove) {
 		}
 		if detailed {
 			plain.Line(out, "store %s, %s -> %s:", m.Store, m.From, m.To)
-			writeMove(out, m)
+			if len(m.Waterfall) > 0 {
+				writeWaterfall(out, m)
+			} else {
+				writeMove(out, m)
+			}
 			continue
 		}
 		pause := "not measured"

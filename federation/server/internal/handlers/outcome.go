@@ -119,6 +119,7 @@ func (s *Switchovers) explainKeepers(e *answers.Explanation, declared v1alpha1.L
 		}
 		move := evidence.Moves[i]
 		if measured := stores.Measure(evidence, move); evidence.Shown(measured) {
+			measured.Waterfall = stores.Waterfall(evidence, move)
 			e.Moves = append(e.Moves, measured)
 		}
 		if !evidence.Store.Spec.HasKeepers() {
