@@ -221,6 +221,10 @@ type SwitchoverStatus struct {
 	// +listType=map
 	// +listMapKey=store
 	Measured []MeasuredStore `json:"measured,omitempty"`
+	// reconnect is how long gRPC callers could still fail when a planned switchover ended. Instances in its new cells had been down, and
+	// such callers pause between their attempts to connect.
+	// +optional
+	Reconnect *metav1.Duration `json:"reconnect,omitempty"`
 	// message says what the switchover waits for, or why it ended.
 	// +optional
 	Message string `json:"message,omitempty"`

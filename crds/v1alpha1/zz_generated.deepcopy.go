@@ -4970,6 +4970,11 @@ func (in *SwitchoverStatus) DeepCopyInto(out *SwitchoverStatus) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.Reconnect != nil {
+		in, out := &in.Reconnect, &out.Reconnect
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.History != nil {
 		in, out := &in.History, &out.History
 		*out = make([]PhaseTime, len(*in))

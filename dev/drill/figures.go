@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,10 +31,16 @@ func (d *Drill) collectFigures(ctx context.Context) {
 				*o = *read
 				d.recorder.updateClaim(o)
 			}
-			complete = complete && o.Status.Figures.RPO.Value != nil
+			complete = complete && measuredAll(o)
 		}
 		return complete
 	})
+}
+
+// measuredAll reports whether a run has all figures that it will get.
+func measuredAll(o *v1alpha1.Recovery) bool {
+	reconnects := slices.ContainsFunc(o.Status.Switchovers, func(s v1alpha1.SwitchoverRecord) bool { return s.Reconnect != nil })
+	return (o.Status.Figures.RTO.Value != nil || reconnects) && o.Status.Figures.RPO.Value != nil
 }
 
 func claimOf(o *v1alpha1.Recovery) *oracle.Claim {

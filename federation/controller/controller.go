@@ -55,6 +55,8 @@ type Config struct {
 	AwaitingStore func(switchover string) []string
 	// HealthCheckWait is how long a switchover whose stores are open waits for those cells.
 	HealthCheckWait time.Duration
+	// Reconnect returns how long callers may still fail at the target cells of a switchover, because instances had been down. It may be nil.
+	Reconnect func(switchover string) time.Duration
 	// Unready returns what the applications in the target cells of a switchover still lack, or an empty string. If it is nil, no freeze waits.
 	Unready func(switchover string) string
 	// RedStores describes the red checks of a switchover's stores. It must be set if Unready is.

@@ -128,6 +128,7 @@ func (l *leadership) heard(state switchover.State) heard {
 	view := l.cfg.Machine.View()
 	h.unserved, h.level = l.cfg.Unserved, v1alpha1.EstateLevel(view.Lookup())
 	h.awaitingStore = l.cfg.AwaitingStore
+	h.reconnect = l.cfg.Reconnect
 	h.healthCheckWait = l.cfg.HealthCheckWait
 	h.unready, h.redStores = l.cfg.Unready, l.cfg.RedStores
 	for _, feed := range l.reports {

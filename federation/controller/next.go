@@ -52,6 +52,7 @@ type heard struct {
 	healthCheckWait                    time.Duration
 	unserved, awaitingStore, redStores func(switchover string) []string
 	unready                            func(switchover string) string
+	reconnect                          func(switchover string) time.Duration
 }
 
 // progress is the latest report about a session.
@@ -291,7 +292,12 @@ func (n *round) converge(o *switchover.Switchover, seen sighting) {
 		return
 	}
 	n.propose(o, "the data planes use the new routes"+except(behind), &intentpb.Command{Operation: &intentpb.Command_Converged{
-		Converged: &intentpb.Converged{Switchover: o.Name, Uid: o.UID, Message: n.reservations(o, behind)},
+		Converged: &intentpb.Converged{
+			Switchover:       o.Name,
+			Uid:              o.UID,
+			Message:          n.reservations(o, behind),
+			ReconnectSeconds: n.reconnectSeconds(o),
+		},
 	}})
 }
 

@@ -1,10 +1,12 @@
 package controller
 
 import (
+	"math"
 	"slices"
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/internal/foundation/elide"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -100,6 +102,14 @@ func (n *round) reservations(o *switchover.Switchover, behind []string) string {
 		parts = append(parts, "ended without "+few(slices.Compact(slices.Sorted(slices.Values(missing)))))
 	}
 	return strings.Join(parts, "; ")
+}
+
+// reconnectSeconds returns how long callers may still fail after a planned switchover. Its RTO is unknown then.
+func (n *round) reconnectSeconds(o *switchover.Switchover) uint32 {
+	if n.heard.reconnect == nil || n.heard.level < intent.ReconnectLevel || o.Mode == switchover.Disaster {
+		return 0
+	}
+	return uint32(math.Ceil(n.heard.reconnect(o.Name).Seconds()))
 }
 
 // unreachableRelays returns the relays that may still serve the old routes. It omits those that have restarted with a new session, and those

@@ -56,3 +56,21 @@ func TestInstancesThatAwaitTheStoreAreJudgedAfterItOpens(t *testing.T) {
 	f.pass(f.heard.healthCheckWait)
 	f.expect(t, 7, "Converged")
 }
+
+func TestAPlannedSwitchoverRecordsThatCallersMayStillReconnect(t *testing.T) {
+	for level, want := range map[uint32]uint32{5: 0, 6: 8} {
+		f := newFixture(switchover.PhaseOpened)
+		f.heard.level = level
+		f.heard.reconnect = func(string) time.Duration { return 7500 * time.Millisecond }
+		f.expect(t, 7, "")
+
+		f.pass(time.Millisecond)
+		f.state.Switchovers["s"].Reports = map[string]map[string]switchover.Report{"db": {"b": {Step: 4}}}
+		f.expect(t, 7, "Converged")
+
+		proposals, _ := next(f.state, f.memory, f.heard, f.now)
+		if got := proposals[0].command.GetConverged().GetReconnectSeconds(); got != want {
+			t.Errorf("level %d: got %d s, want %d", level, got, want)
+		}
+	}
+}

@@ -23,6 +23,8 @@ type entry struct {
 	events []Event
 	// reports holds the reports about stores in the command.
 	reports []switchover.StoreReported
+	// converged is the command if it ends a switchover, or else nil.
+	converged *intentpb.Converged
 	// owned is true if the entry changed the ownership state. Some of these changes appear in no object, such as
 	// those of sessions and acknowledgements.
 	owned bool

@@ -65,6 +65,10 @@ func levelOf(command *intentpb.Command) uint32 {
 			}
 		}
 		return MeasuredLevel
+	case *intentpb.Command_Converged:
+		if o.Converged.GetReconnectSeconds() > 0 {
+			return ReconnectLevel
+		}
 	case *intentpb.Command_Approve:
 		if o.Approve.GetIgnorePrecheck() {
 			return v1alpha1.TenantsLevel

@@ -18,6 +18,8 @@ import (
 const (
 	// MeasuredLevel is the lowest level of the estate at which Switchovers have status.measured.
 	MeasuredLevel = 4
+	// ReconnectLevel is the same for status.reconnect.
+	ReconnectLevel = 6
 	// MaxUncounted is the largest length of the reason why a loss was not counted, in bytes.
 	MaxUncounted = 256
 	// maxMeasuredObject is the largest size to which measurements may grow a Switchover. The rest of maxStored is left for its later phases.

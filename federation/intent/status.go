@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -181,6 +182,12 @@ func (e *entry) switchoverStatus(o *v1alpha1.Switchover, s *switchover.Switchove
 	if loss := e.dataLoss(s); loss != "" {
 		status.EstimatedDataLoss = loss
 	}
+
+	status.Reconnect = o.Status.Reconnect
+	if seconds := e.converged.GetReconnectSeconds(); seconds > 0 && e.converged.GetUid() == s.UID {
+		status.Reconnect = &metav1.Duration{Duration: time.Duration(seconds) * time.Second}
+	}
+
 	status.History = append(status.History, o.Status.History...)
 	for _, phase := range passed(e.before.Switchovers[s.Name], s) {
 		status.History = append(status.History, v1alpha1.PhaseTime{Phase: phase, Time: metav1.NewMicroTime(e.at)})

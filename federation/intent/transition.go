@@ -52,6 +52,7 @@ func (e *entry) decide(command *intentpb.Command) field.ErrorList {
 	case *intentpb.Command_Commit:
 		return e.advance(switchover.Commit{Name: o.Commit.GetSwitchover(), UID: o.Commit.GetUid()})
 	case *intentpb.Command_Converged:
+		e.converged = o.Converged
 		return e.advance(switchover.Converged{
 			Name: o.Converged.GetSwitchover(), UID: o.Converged.GetUid(), Message: o.Converged.GetMessage(),
 		})

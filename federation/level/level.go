@@ -61,6 +61,7 @@
 //   - The record StoreWebhookReport: who may call the webhook of a store.
 //   - The record StoreFindings for members with webhooks, and Switchover.status.measured[].by.
 //   - The record StoreFindings: the times of steps, for the waterfall of a switchover. Agents send them at every level.
+//   - Switchover.status: reconnect, also in the command Converged.
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
 //   - A Disaster needs no acceptDataLoss for an asynchronous store that keeps its primary.
 //   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.

@@ -52,6 +52,7 @@ func (s *Core) allHearings(ctx context.Context) controller.Hearings {
 	asked := time.Now()
 	answers := s.askHearings(ctx)
 	s.compareReplicas(answers)
+	s.observer.NoteHearings(answers)
 	s.contacts.Store(s.contactsOf(answers, voters, asked))
 	for name, said := range answers {
 		h := controller.Hearing{

@@ -26,6 +26,7 @@ func (s *Core) openController() (err error) {
 		Unready:         s.observer.Unready,
 		RedStores:       s.observer.RedStores,
 		AwaitingStore:   s.observer.AwaitingStore,
+		Reconnect:       s.observer.Reconnect,
 		HealthCheckWait: targets.RecoveryTime,
 		Conflicts:       s.ports.ByCluster,
 		Unreachable:     s.observer.UnreachablePolicies,

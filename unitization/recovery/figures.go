@@ -199,6 +199,10 @@ func (t *tally) addPauses(c *v1alpha1.SwitchoverRecord) {
 	if !frozen.IsZero() && len(c.Plan) > 0 {
 		t.add(opened.Sub(frozen))
 	}
+	if c.Reconnect != nil {
+		t.lacks("instances had just returned, so gRPC callers may have failed for " + c.Reconnect.Duration.String() + " more")
+	}
+
 	for _, p := range c.StorePlan {
 		if m := measured(c, p.Store); m.WithoutWrites != nil {
 			t.add(m.WithoutWrites.Duration)

@@ -133,3 +133,15 @@ func TestALeaderMayLearnTheLastSignOfLifeDuringTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRTOIsUnknownWhileCallersMayPauseBeforeTheyReconnect(t *testing.T) {
+	w := measuredWorld(t, planned, v1alpha1.MeasuredStore{WithoutWrites: seconds(4), Lost: &v1alpha1.LostWrites{}})
+	sw, _ := v1alpha1.Get[*v1alpha1.Switchover](w.Lookup, "run-all-1")
+	sw.Status.Reconnect = seconds(30)
+
+	got := w.settle("run").Figures.RTO
+	want := "the measured part is 4s, but instances had just returned, so gRPC callers may have failed for 30s more"
+	if judged(got) != "Unknown" || got.Message != want {
+		t.Errorf("got %s: %s; want Unknown: %s", judged(got), got.Message, want)
+	}
+}

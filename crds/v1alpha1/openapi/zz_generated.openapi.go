@@ -14729,6 +14729,12 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref common.Reference
 							},
 						},
 					},
+					"reconnect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reconnect is how long gRPC callers could still fail when a planned switchover ended. Instances in its new cells had been down, and such callers pause between their attempts to connect.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
 							Description: "message says what the switchover waits for, or why it ended.",
@@ -14798,7 +14804,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverRecord(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
 	}
 }
 
@@ -15086,6 +15092,12 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 							},
 						},
 					},
+					"reconnect": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reconnect is how long gRPC callers could still fail when a planned switchover ended. Instances in its new cells had been down, and such callers pause between their attempts to connect.",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
 					"message": {
 						SchemaProps: spec.SchemaProps{
 							Description: "message says what the switchover waits for, or why it ended.",
@@ -15154,7 +15166,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_SwitchoverStatus(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.MeasuredStore{}.OpenAPIModelName(), v1alpha1.PhaseTime{}.OpenAPIModelName(), v1alpha1.PlannedMove{}.OpenAPIModelName(), v1alpha1.PlannedStore{}.OpenAPIModelName()},
 	}
 }
 

@@ -58,7 +58,8 @@ func writeRecoveries(b *strings.Builder, all []Recovery) {
 		c := r.Cells()
 		fmt.Fprintf(b, row, r.Name, c[0], c[1], c[2], c[3])
 	}
-	b.WriteString("  the sample's stores report losses but no pauses, so only a Disaster has an RTO\n")
+	b.WriteString("  the sample's stores measure their pauses and losses, and report them through their webhooks\n")
+	b.WriteString("  an RTO is unknown if instances had just returned, because callers may reconnect later\n")
 }
 
 func ownersPicture(c *timeline.Chart) template.HTML {

@@ -60,8 +60,9 @@ type core struct {
 	problem     string
 	accepting   uint64 // 1 + the token under which it accepts writes; 0: it accepts none
 
-	// journal is nil in a core that doesn't measure.
+	// journal is nil in a core that doesn't measure. opening is the order whose pause is not measured yet.
 	journal *journal
+	opening fence.Request
 }
 
 // link is what a claiming member or a primary knows about another member.
@@ -207,6 +208,7 @@ func (c *core) refresh() {
 	if is != 0 {
 		event.What, event.Token = Opened, is-1
 		c.must(c.disk.note(event))
+		c.measurePause()
 	}
 	c.accepting = is
 }

@@ -39,12 +39,12 @@ func (d driver) Promote(ctx context.Context, r fence.Request) (fence.State, erro
 
 // Open implements fence.Driver.
 func (d driver) Open(ctx context.Context, r fence.Request) (fence.State, error) {
-	return d.carryOut(ctx, fence.Open, r, func(c *core) error { return c.openAt(r.Token) })
+	return d.carryOut(ctx, fence.Open, r, func(c *core) error { return c.openFor(r) })
 }
 
 // Unfence implements fence.Driver.
 func (d driver) Unfence(ctx context.Context, r fence.Request) (fence.State, error) {
-	return d.carryOut(ctx, fence.Unfence, r, func(c *core) error { return c.openAt(r.Token) })
+	return d.carryOut(ctx, fence.Unfence, r, func(c *core) error { return c.openFor(r) })
 }
 
 // Status implements fence.Driver.

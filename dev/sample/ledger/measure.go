@@ -22,6 +22,32 @@ func (d driver) Measure(_ context.Context, r fence.Request) (moves []fence.Move,
 	return moves, err
 }
 
+// openFor carries out Open or Unfence. The pause is measured later, when the member also has its permit.
+func (c *core) openFor(r fence.Request) error {
+	if r.Token > c.token { // a repeated order ends no pause
+		c.opening = r
+	}
+	return c.openAt(r.Token)
+}
+
+// measurePause records the time without writes. It is called when the member begins to accept writes.
+func (c *core) measurePause() {
+	order := c.opening
+	c.opening = fence.Request{}
+	if order.Switchover == "" || order.Token != c.leadToken {
+		return
+	}
+
+	last := len(c.log) - 1
+	for last > 0 && c.log[last].id == "" {
+		last--
+	}
+
+	now, date := c.calendar()
+	pause := &fence.Pause{LastCommit: date(c.log[last].acceptedAt), Opened: now}
+	c.must(c.journal.add(fence.Move{UID: order.Switchover, Ended: now, Pause: pause}))
+}
+
 // noteAcknowledged records the primary's commit point, before any client learns of it.
 func (c *core) noteAcknowledged() {
 	if c.journal != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/dev/sample/ledger/ledgerpb"
 	"pentad.dev/pentad/unitization/fence"
@@ -65,5 +66,25 @@ func TestAnOldPrimaryCountsTheAcknowledgedWritesThatItLoses(t *testing.T) {
 				t.Errorf("got %+v from a member that was never the primary", got)
 			}
 		})
+	}
+}
+
+func TestAPauseLastsFromTheLastWriteUntilThePermit(t *testing.T) {
+	e := newEstate(t)
+	e.submit("hz", 1)
+	e.obey("hz", fence.Fence, 11, fence.Position{})
+	fenced := time.Now()
+
+	order := fence.Request{Store: simStore, Member: "hz", Token: 12, Switchover: "u"}
+	_, err := e.members["hz"].driver.Unfence(t.Context(), order)
+	check(t, err)
+
+	permitted := time.Now()
+	e.permit("hz", order.Token)
+	eventually(t, "a pause", func() bool { return len(e.measured("hz")) == 1 })
+
+	got := e.measured("hz")[0]
+	if got.UID != "u" || got.Pause.LastCommit.After(fenced) || got.Pause.Opened.Before(permitted) {
+		t.Errorf("got %+v for %q, want it to include %s to %s", got.Pause, got.UID, fenced, permitted)
 	}
 }

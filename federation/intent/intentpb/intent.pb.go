@@ -2134,9 +2134,11 @@ type Converged struct {
 	Switchover string                 `protobuf:"bytes,1,opt,name=switchover,proto3" json:"switchover,omitempty"`
 	Uid        string                 `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
 	// message names the relays that couldn't be reached.
-	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// reconnect_seconds is how long callers may still fail, because instances in the new cells had been down. Level 6.
+	ReconnectSeconds uint32 `protobuf:"varint,4,opt,name=reconnect_seconds,json=reconnectSeconds,proto3" json:"reconnect_seconds,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Converged) Reset() {
@@ -2188,6 +2190,13 @@ func (x *Converged) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *Converged) GetReconnectSeconds() uint32 {
+	if x != nil {
+		return x.ReconnectSeconds
+	}
+	return 0
 }
 
 // OpenSession registers a process that forwards permits. Repeating the command has no effect.
@@ -6392,13 +6401,14 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +
 	"switchover\x12\x10\n" +
-	"\x03uid\x18\x02 \x01(\tR\x03uid\"W\n" +
+	"\x03uid\x18\x02 \x01(\tR\x03uid\"\x84\x01\n" +
 	"\tConverged\x12\x1e\n" +
 	"\n" +
 	"switchover\x18\x01 \x01(\tR\n" +
 	"switchover\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"B\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12+\n" +
+	"\x11reconnect_seconds\x18\x04 \x01(\rR\x10reconnectSeconds\"B\n" +
 	"\vOpenSession\x123\n" +
 	"\asession\x18\x01 \x01(\v2\x19.pentad.intent.v1.SessionR\asession\"\x1e\n" +
 	"\fCloseSession\x12\x0e\n" +

@@ -90,6 +90,9 @@ func explainSwitchover(out io.Writer, s *v1alpha1.Switchover, waiting *client.Ex
 	if s.Status.Message != "" {
 		plain.Line(out, "%s", s.Status.Message)
 	}
+	if wait := s.Status.Reconnect; wait != nil {
+		plain.Line(out, "Instances had just returned, so gRPC callers could still fail for up to %s after its end.", wait.Duration)
+	}
 }
 
 func writeWaiting(out io.Writer, e *client.Explanation) {

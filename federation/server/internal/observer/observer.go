@@ -6,6 +6,7 @@ package observer
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"pentad.dev/pentad/federation/feed"
@@ -51,6 +52,8 @@ type Observer struct {
 	allowances  allowances
 	misplaced   misplaced
 	outageWatch outageWatch
+	// lastHearings is the argument of the last NoteHearings.
+	lastHearings atomic.Pointer[map[string]*intentpb.HearingResponse]
 }
 
 // New returns an Observer whose uptime begins now.

@@ -8,6 +8,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/load"
 )
@@ -108,7 +109,33 @@ func (s *Observer) ExplainTargets(ctx context.Context, plan []v1alpha1.PlannedMo
 	if len(plan) == 0 {
 		return nil
 	}
-	hearings := s.Hearings(ctx)
+	return s.explainTargets(plan, s.Hearings(ctx))
+}
+
+// NoteHearings remembers the reports that the leader has collected, so that Reconnect needn't ask the servers.
+func (s *Observer) NoteHearings(hearings map[string]*intentpb.HearingResponse) {
+	s.lastHearings.Store(&hearings)
+}
+
+// Reconnect returns how long gRPC callers may still fail at the target cells of a switchover.
+func (s *Observer) Reconnect(name string) (longest time.Duration) {
+	o, ok := v1alpha1.Get[*v1alpha1.Switchover](s.Machine.View().Lookup(), name)
+	if !ok || len(o.Status.Plan) == 0 {
+		return 0
+	}
+
+	var hearings map[string]*intentpb.HearingResponse
+	if last := s.lastHearings.Load(); last != nil {
+		hearings = *last
+	}
+
+	for _, target := range s.explainTargets(o.Status.Plan, hearings) {
+		longest = max(longest, target.Reconnect)
+	}
+	return longest
+}
+
+func (s *Observer) explainTargets(plan []v1alpha1.PlannedMove, hearings map[string]*intentpb.HearingResponse) []answers.TargetCell {
 	cells, declared := s.Targets.Look().With(s.Targets.Workloads(plan)), s.Machine.View().Lookup()
 	reports := s.targetReports(declared, cells)
 	var up time.Duration
