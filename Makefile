@@ -204,10 +204,10 @@ fuzz: check-go ## run each fuzz target for FUZZTIME
 
 HOURS ?= 20
 SEED  ?= 1
-sim: check-go ## simulate HOURS hours of five servers under faults (REPLAY=FILE repeats a saved run)
+sim: check-go ## simulate HOURS hours of estates under faults (ESTATES=keepers: only those with keepers; REPLAY=FILE repeats a saved run)
 	@$(GO) test -c -vet=off -o $(BIN)/sim.test ./federation/sim
 	@export PENTAD_SIM_KEEP=$(abspath $(BIN))/sim PENTAD_SIM_REPLAY=$(REPLAY); if [ -n "$(REPLAY)" ]; \
-	 then $(BIN)/sim.test -test.timeout 0 -test.run '^TestReplay$$'; else HOURS=$(HOURS) SEED=$(SEED) tools/sim.sh $(BIN)/sim.test; fi
+	 then $(BIN)/sim.test -test.timeout 0 -test.run '^TestReplay$$'; else PENTAD_SIM_ESTATES=$(ESTATES) HOURS=$(HOURS) SEED=$(SEED) tools/sim.sh $(BIN)/sim.test; fi
 
 RULE ?= all
 sim-planted: check-go ## plant bugs, and measure how long the simulation takes to find each (RULE='ownership 5': only the bugs of one rule)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Simulates HOURS hours of five servers under faults, beginning with seed SEED, with the test binary $1. A long simulation uses several
+# Simulates HOURS hours of estates under faults, beginning with seed SEED, with the test binary $1. A long simulation uses several
 # processes, one after the other, and each prints its own table. This limits the memory: if Raft is stopped in the middle of a transfer,
 # some 25 MB for each run are freed only when the process ends.
 set -euo pipefail

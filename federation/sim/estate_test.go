@@ -50,10 +50,12 @@ type estate struct {
 	log       *slog.Logger
 	authority *ca.Authority
 	raftCA    *ca.Authority
+	places    []string // the centers of the servers
 	servers   map[string]*center
 	programs  map[string]*program
 	stores    *stores
 	clients   *clients
+	keepers   *keepers // nil unless the estate has keepers
 	units     bool     // the estate has units, and everything that they need
 	names     []string // of the programs
 	plant     plant
@@ -64,12 +66,13 @@ type estate struct {
 	still bool // nothing should change any more
 }
 
-func newEstate(t *testing.T, seed uint64, units bool, p plant) *estate {
+// newServers returns an estate that has only servers, which don't run yet.
+func newServers(t *testing.T, seed uint64, centers []string, p plant) *estate {
 	t.Helper()
 	e := &estate{
 		t: t, dir: folder(t), seed: seed, began: time.Now(), net: newNetwork(seed),
 		journal: &journal{began: time.Now()}, servers: map[string]*center{}, programs: map[string]*program{}, plant: p,
-		stores: &stores{dirs: map[string]string{}}, units: units, hearings: newHearings(),
+		stores: &stores{dirs: map[string]string{}}, places: centers, hearings: newHearings(),
 	}
 	e.oracle = newOracle(e)
 	e.log = slog.New(slog.NewTextHandler(e.journal, &slog.HandlerOptions{Level: slog.LevelInfo, ReplaceAttr: e.journal.attribute}))
@@ -98,6 +101,14 @@ func newEstate(t *testing.T, seed uint64, units bool, p plant) *estate {
 		}
 		e.servers[name] = s
 	}
+	return e
+}
+
+func newEstate(t *testing.T, seed uint64, units bool, p plant) *estate {
+	t.Helper()
+	e := newServers(t, seed, centers, p)
+	e.units = units
+
 	for _, center := range clusters {
 		if p.bare {
 			break
@@ -113,17 +124,22 @@ func newEstate(t *testing.T, seed uint64, units bool, p plant) *estate {
 			e.newGuards(center)
 		}
 	}
-	for _, name := range centers {
+
+	e.startAll()
+	return e
+}
+
+func (e *estate) startAll() {
+	for _, name := range e.places {
 		e.servers[name].start()
 	}
 	for _, name := range e.names {
 		e.programs[name].start()
 	}
-	return e
 }
 
 // everyone returns all servers, including the spare one.
-func (e *estate) everyone() []string { return append(slices.Clone(centers), spare) }
+func (e *estate) everyone() []string { return append(slices.Clone(e.places), spare) }
 
 // folder returns a directory in memory if the machine has a place for it, because the speed of the real disk is not part of the
 // simulation.

@@ -162,8 +162,11 @@ func (o *oracle) judges(index uint64, data []byte, result uint64, after consensu
 	if command.GetSetLiveness() != nil {
 		o.e.hearings.judged(o, command)
 	}
-	if machine, ok := after.(owning); ok && o.e.units {
+	if machine, ok := after.(owning); ok && (o.e.units || o.e.keepers != nil) {
 		state, _, _ := machine.Ownership()
+		if _, repeated := o.done[string(command.GetId())]; o.e.keepers != nil && !repeated {
+			o.e.keepers.decided(state, command)
+		}
 		o.turned(state, command)
 	}
 	// A command that is proposed again under the same id gets the same answer.

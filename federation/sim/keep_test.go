@@ -97,6 +97,18 @@ func (s schedule) validate() error {
 	for _, center := range clusters {
 		hosts = append(hosts, "agent."+center, relayOf(center), storeOf(center), "work."+center)
 	}
+	known := kinds()
+	if s.Shape != "" {
+		if !slices.Contains(shapes, s.Shape) {
+			return fmt.Errorf("shape: %q: must be one of %q", s.Shape, shapes)
+		}
+
+		hosts, known = append([]string{"", thePrimary, aStandby}, s.Shape.layout().centers...), nil
+		for _, k := range keeperFaults {
+			known = append(known, k.kind)
+		}
+	}
+
 	within := func(field string, d time.Duration) error {
 		if d < 0 || d > s.Length {
 			return fmt.Errorf("%s: %s: must be from 0 to the run's length, %s", field, d, s.Length)
@@ -116,8 +128,12 @@ func (s schedule) validate() error {
 		case err != nil:
 		case f.Kind == "":
 			err = fmt.Errorf("%skind: must be set", in)
-		case !slices.Contains(kinds(), f.Kind):
+		case !slices.Contains(known, f.Kind):
 			err = fmt.Errorf("%skind: %q: there is no such fault", in, f.Kind)
+		case s.Shape != "" && (f.On == "" || f.Kind == linkCut && f.To == ""):
+			err = fmt.Errorf("%son: must be set, and so must to for a cut between two members", in)
+		case s.Shape != "" && (f.Share < 0 || f.Share >= 1):
+			err = fmt.Errorf("%sshare: %v: must be at least 0, and below 1", in, f.Share)
 		case f.Kind == fullDisk && strings.Contains(f.On, ".") && !strings.HasPrefix(f.On, "relay."):
 			err = fmt.Errorf("%son: %q: has no simulated disk", in, f.On)
 		}
@@ -178,7 +194,7 @@ func (a *totals) add(o outcomeOf) {
 	for what, n := range o.counts {
 		a.counts[what] += n
 	}
-	a.answered = a.counts["operations answered"]
+	a.answered = a.counts["operations answered"] + a.counts[acknowledgedWrites]
 	if len(o.violations) > 0 {
 		a.violated++
 	}
@@ -218,7 +234,7 @@ const faultPrefix = "fault: "
 func (a *totals) print(w io.Writer) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	row := func(what string, value any) { fmt.Fprintf(w, "  %-34s %10v\n", what, value) }
+	row := func(what string, value any) { fmt.Fprintf(w, "  %-46s %10v\n", what, value) }
 	fmt.Fprintf(w, "simulated %.1f hours in %s (×%.0f; ×%.0f a processor's second), %d runs\n", a.simulated.Hours(),
 		time.Since(a.began).Round(time.Second), a.speed(), a.simulated.Seconds()/processor().Seconds(), a.runs)
 	for _, what := range slices.Sorted(maps.Keys(a.counts)) {

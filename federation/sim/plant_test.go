@@ -19,6 +19,8 @@ type plant struct {
 	// often are the kinds of faults that reveal the bug. units means that it needs units.
 	often []kind
 	units bool
+	// shape, if set, makes it an estate with keepers. It needs faults.
+	shape shape
 	// every is the mean time between two faults; 0: half of the usual time.
 	every time.Duration
 	// length is how long an estate runs; 0: shortLength.

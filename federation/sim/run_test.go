@@ -49,6 +49,11 @@ func simulate(t *testing.T, s schedule, p plant) (o outcomeOf) {
 			defer time.AfterFunc(2*s.Length+time.Hour, func() {
 				panic(fmt.Sprintf("seed %d: the run does not end: somebody waits for ever", s.Seed))
 			}).Stop()
+			if s.Shape != "" {
+				o.runKeepers(t, s, p)
+				return
+			}
+
 			e := newEstate(t, s.Seed, s.Units, p)
 			c = &clients{estate: e}
 			e.clients = c
@@ -111,7 +116,10 @@ func simulate(t *testing.T, s schedule, p plant) (o outcomeOf) {
 			o.journal, o.operations = e.journal.String(), c.history
 		})
 	}()
-	if o.history = c.judge(20 * time.Second); o.history == porcupine.Illegal {
+	if c != nil {
+		o.history = c.judge(20 * time.Second)
+	}
+	if o.history == porcupine.Illegal {
 		o.violations = append(o.violations, "the history of the registers is not linearizable")
 	}
 	o.real = time.Since(began)
@@ -191,7 +199,7 @@ func (e *estate) agree() {
 	states := map[string][]byte{}
 	same := func() bool {
 		clear(states)
-		for _, name := range centers {
+		for _, name := range e.places {
 			l := e.servers[name].present()
 			if l == nil {
 				return false
@@ -207,7 +215,7 @@ func (e *estate) agree() {
 				return false
 			}
 			states[name] = b.Bytes()
-			if !bytes.Equal(states[name], states[centers[0]]) {
+			if !bytes.Equal(states[name], states[e.places[0]]) {
 				return false
 			}
 		}

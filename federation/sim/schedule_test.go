@@ -13,7 +13,9 @@ type schedule struct {
 	Length time.Duration `json:"length"`
 	Plant  string        `json:"plant,omitempty"`
 	// Units means that the estate also has units, stores and switchovers.
-	Units  bool    `json:"units,omitempty"`
+	Units bool `json:"units,omitempty"`
+	// Shape, if set, means that the estate has keepers instead.
+	Shape  shape   `json:"shape,omitempty"`
 	Faults []fault `json:"faults"`
 	// Orders are the orders of the operator.
 	Orders []order `json:"orders,omitempty"`
@@ -85,14 +87,18 @@ const (
 	faultEvery = 12 * time.Second
 )
 
+// newSchedule gives a third of the estates keepers, and another third units.
 func newSchedule(seed uint64, length time.Duration) schedule {
+	if seed%3 == 0 {
+		return newKeeperSchedule(seed, length)
+	}
 	return newScheduleFor(plant{}, seed, length)
 }
 
 // newScheduleFor returns a schedule with more faults than usual, especially of the kinds that reveal a planted bug.
 func newScheduleFor(p plant, seed uint64, length time.Duration) schedule {
 	rnd := rand.New(rand.NewPCG(seed, 3))
-	s := schedule{Seed: seed, Length: length, Plant: p.name, Units: seed%3 == 2 || p.units}
+	s := schedule{Seed: seed, Length: length, Plant: p.name, Shape: p.shape, Units: seed%3 == 2 || p.units}
 	total, every := 0, faultEvery
 	if p.name != "" {
 		every = cmp.Or(p.every, every/2)

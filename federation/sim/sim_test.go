@@ -22,6 +22,8 @@ const (
 	seedEnv = "PENTAD_SIM_SEED"
 	// replayEnv names the file of a saved run.
 	replayEnv = "PENTAD_SIM_REPLAY"
+	// estatesEnv is "keepers" if only the estates with keepers should run.
+	estatesEnv = "PENTAD_SIM_ESTATES"
 	// keepEnv names the directory for saved runs.
 	keepEnv = "PENTAD_SIM_KEEP"
 )
@@ -44,6 +46,16 @@ func TestSimulation(t *testing.T) {
 		}
 		length, most = runLength, time.Duration(h*float64(time.Hour))
 	}
+
+	scheduleOf := newSchedule
+	switch only := os.Getenv(estatesEnv); only {
+	case "":
+	case "keepers":
+		scheduleOf = newKeeperSchedule
+	default:
+		t.Fatalf("%s: %q: must be empty or \"keepers\"", estatesEnv, only)
+	}
+
 	seed := firstSeed(t)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -53,7 +65,7 @@ func TestSimulation(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for ctx.Err() == nil && totals.begin(length-settles/2) {
-				s := newSchedule(seed+next.Add(1)-1, length)
+				s := scheduleOf(seed+next.Add(1)-1, length)
 				t.Run(fmt.Sprint("seed ", s.Seed), func(t *testing.T) {
 					o := simulate(t, s, plant{})
 					totals.add(o)

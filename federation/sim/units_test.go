@@ -15,6 +15,8 @@ import (
 	"pentad.dev/pentad/dev/sample/ledger"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/model"
+	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/unitization/permit/stream"
 )
@@ -134,10 +136,15 @@ func (w *writer) drive(p *endpoint, center string, reports *feed.Log) (func(cont
 	if err != nil {
 		return nil, err
 	}
-	obeying, err := orders.New(orders.Config{
-		Cluster: w.cluster, Intent: followed, Dial: p.dial, Log: w.log.With("agent", w.cluster), Report: w.report(reports),
-		Grants: hop.Grants,
-	})
+	config := orders.Config{
+		Cluster: w.cluster, Intent: followed, Dial: p.dial, Log: w.log.With("agent", w.cluster), Grants: hop.Grants,
+		Report: reporter[*modelpb.StoreReport](w, reports, model.KindStoreReport),
+	}
+	if w.keepers != nil {
+		config.Identity, config.Servers, config.Dial = w.id, w.peers(center, w.id), w.keepers.dialer(p)
+		config.ReportFindings = reporter[*modelpb.StoreFindings](w, reports, model.KindStoreFindings)
+	}
+	obeying, err := orders.New(config)
 	return func(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.Go(func() error { return hop.Run(ctx) })

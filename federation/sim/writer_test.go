@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/level"
@@ -55,6 +57,9 @@ func (e *estate) newWriter(center string, relays []feed.Peer) *program {
 func (e *estate) peers(center string, id *identity.Source) []feed.Peer {
 	var peers []feed.Peer
 	for _, name := range nearest(center) {
+		if e.servers[name] == nil {
+			continue
+		}
 		peer := feed.Peer{Name: name, Address: name + ":2", TLS: id.Client(identity.RoleServer)}
 		if e.plant.newest {
 			peer.Says = level.Statement{Level: level.Known, Version: "simulated"}
@@ -100,7 +105,7 @@ func (w *writer) begin(p *endpoint, servers, relays []feed.Peer) (func(context.C
 		return nil, err
 	}
 	drive := func(ctx context.Context) error { return nil }
-	if w.units {
+	if w.units || w.keepers != nil {
 		w.beginReports(reports)
 		if drive, err = w.drive(p, w.center, reports); err != nil {
 			return nil, err
@@ -215,11 +220,11 @@ func (w *writer) beginReports(log *feed.Log) {
 	}
 }
 
-// report returns the function that publishes the agent's reports about stores.
-func (w *writer) report(log *feed.Log) func(string, *modelpb.StoreReport) error {
-	return func(store string, report *modelpb.StoreReport) error {
-		change := feed.Change{Kind: model.KindStoreReport, Key: store}
-		if report != nil {
+// reporter returns the function that publishes one kind of the agent's records about stores.
+func reporter[M proto.Message](w *writer, log *feed.Log, kind string) func(string, M) error {
+	return func(store string, report M) error {
+		change := feed.Change{Kind: kind, Key: store}
+		if report.ProtoReflect().IsValid() {
 			var err error
 			if change.Value, err = model.Encode(report); err != nil {
 				return err

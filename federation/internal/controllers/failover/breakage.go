@@ -4,8 +4,8 @@ import "pentad.dev/pentad/process/planted"
 
 // Rules that a simulation breaks on purpose. Only Plant sets them.
 var (
-	// needsNoApproval fails over a store that is not armed.
-	needsNoApproval planted.Fault
+	// staysArmed keeps the standing approval of a store that a person has disarmed.
+	staysArmed planted.Fault
 	// movesDegraded fails over a degraded store (STORE-61).
 	movesDegraded planted.Fault
 	// ignoresRegions doesn't prefer a target in the primary's region.

@@ -12,7 +12,7 @@ import (
 // tag "planted" contain it, and no released program has that tag.
 func Plant(rule string) (undo func()) {
 	fault, ok := map[string]*planted.Fault{
-		"needsNoApproval": &needsNoApproval,
+		"staysArmed":      &staysArmed,
 		"movesDegraded":   &movesDegraded,
 		"ignoresRegions":  &ignoresRegions,
 		"ignoresLimit":    &ignoresLimit,

@@ -22,7 +22,7 @@ const (
 )
 
 func armed(v contract.View, s *v1alpha1.Store) bool {
-	return changecontrol.Armed(v.Lookup(), v.Incarnation(), s) || needsNoApproval.Active() && s.Status.Failover != nil
+	return changecontrol.Armed(v.Lookup(), v.Incarnation(), s)
 }
 
 func armCommand(s *v1alpha1.Store) string { return "`pentad store arm " + s.Name + "`" }
@@ -49,7 +49,7 @@ func act(v contract.View, s *v1alpha1.Store, a contract.Action) field.ErrorList 
 	f, hash := s.Status.Failover, a.Body.(*v1alpha1.StoreDecision).PlanHash
 
 	switch {
-	case f == nil && a.Name == v1alpha1.StoreRevoke:
+	case (f == nil || staysArmed.Active()) && a.Name == v1alpha1.StoreRevoke:
 	case f == nil:
 		return field.ErrorList{field.Required(field.NewPath("spec", "failover"), "the Store has none: add it first")}
 	case a.Name == v1alpha1.StoreRevoke:
@@ -110,9 +110,6 @@ func own(v contract.View, s *v1alpha1.Store, owned v1alpha1.Object) (string, fie
 		if why := needsPerson(v, moved, move, o.CreationTimestamp.Time); why != "" {
 			return refuse("store " + move.Store + ": " + why)
 		}
-	}
-	if needsNoApproval.Active() {
-		return "nobody", nil
 	}
 	return s.Status.Failover.Approval.By + " (failover)", nil
 }
