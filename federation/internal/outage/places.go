@@ -9,6 +9,7 @@ import (
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/load"
+	"pentad.dev/pentad/federation/stores"
 )
 
 // finder indexes the facts of one look.
@@ -97,10 +98,20 @@ func (f *finder) lost(centers []string) *answers.Outage {
 		}
 		places = append(places, f.lostAround(center).String())
 	}
-	return &answers.Outage{
+	o := &answers.Outage{
 		Reason: answers.OutageSilent, Since: f.Now.Add(-least), Message: "no agent and no relay is heard in " + listed(places),
 		Remedy: f.evacuation(f.lostAround(centers[0])),
 	}
+
+	// A primary that still takes writes there shows that the center runs, and its workloads may too.
+	writes := func(e stores.Evidence) bool {
+		return slices.Contains(centers, e.Store.Status.Primary) && stores.SeenWriting(e)
+	}
+	if slices.ContainsFunc(f.Stores, writes) {
+		o.Unknown = true
+		o.Remedy = "a primary there still takes writes, so first check the agents, the relays and their network; " + o.Remedy
+	}
+	return o
 }
 
 // place is a region or a center.

@@ -35,7 +35,7 @@ func (f *finder) ofStore(e stores.Evidence) *answers.Outage {
 	cluster := s.Spec.Members[at].Cluster
 	var o *answers.Outage
 	if s.Spec.HasKeepers() {
-		if o = stores.Outage(e); o == nil {
+		if o = stores.Outage(e); o == nil || o.Unknown && !f.heard(cluster) && stores.SeenWriting(e) {
 			return nil
 		}
 	} else {
@@ -171,7 +171,11 @@ func (f *finder) ofRange(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 		centers = append(centers, strings.TrimPrefix(cell, r.Unit+"."))
 	}
 	ofStore := ofUnitStore(u, r.Unit, ofStores)
-	causes := []*answers.Outage{f.lost(centers), ofStore, f.ofCells(u, r, ofStore), f.ofRelays(u, centers), f.ofGuards(u, r)}
+	lost := f.lost(centers)
+	if lost != nil && u.Spec.Guard && u.Spec.Isolation == v1alpha1.IsolationStop {
+		lost.Unknown = false // guards take no promises, so they refuse writes even if their center still runs
+	}
+	causes := []*answers.Outage{lost, ofStore, f.ofCells(u, r, ofStore), f.ofRelays(u, centers), f.ofGuards(u, r)}
 	for _, service := range u.Spec.Services {
 		causes = append(causes, f.unserved(service.Name))
 	}
