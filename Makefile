@@ -70,8 +70,8 @@ demo: build ## run a drill: five centers under traffic, a region that dies, and 
 drill-sale: build ## run the drill of a sale: a load test, and a TrafficShift through a bad release, an overload and the death of a region
 	@$(PENTAD) drill --story sale $(DRILLFLAGS)
 
-drill-stores: build ## run the drills with real databases: PostgreSQL 15 and 18, MariaDB and MySQL (SHORT=1: their short forms)
-	@tools/drill-stores.sh $(PENTAD) $(DATA) $(if $(SHORT),--short) $(DRILLFLAGS)
+drill-stores: build ## run the drills with real databases: PostgreSQL 15 and 18, MariaDB and MySQL (SHORT=1: their short forms; PART=switchovers or failover: only those)
+	@PART="$(PART)" tools/drill-stores.sh $(PENTAD) $(DATA) $(if $(SHORT),--short) $(DRILLFLAGS)
 
 dev: build ## run a whole estate on this machine, until Ctrl-C
 	@$(PENTAD) dev --data $(DATA) $(DEVFLAGS)

@@ -3,9 +3,12 @@ package dev
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -68,6 +71,9 @@ type BankConfig struct {
 	// Elastic adds hz-b, sh-b and cd-a, and runs SaleService. Only the synchronous store exists, and no Unitization uses it. Its last member
 	// is an elastic one in cd-a. It needs PostgreSQL.
 	Elastic bool
+	// Failover replaces the asynchronous store by "pair". Both stores may fail over between the first two centers, once they are armed.
+	// No Unitization uses them.
+	Failover bool
 }
 
 // Validate returns an error that says what to install, if the database's programs are missing.
@@ -113,6 +119,9 @@ func (s BankStore) Member(center string) BankMember {
 	return s.Members[slices.IndexFunc(s.Members, func(m BankMember) bool { return m.Center == center })]
 }
 
+// IsPair reports whether the store has two members.
+func (s BankStore) IsPair() bool { return len(s.Members) == 2 }
+
 // bank is the state that a Site keeps for real databases.
 type bank struct {
 	*BankConfig
@@ -136,6 +145,23 @@ func (b *bank) members() (all []BankMember) {
 
 // Bank returns the stores with real databases. It requires Config.Bank.
 func (s *Site) Bank() []BankStore { return s.bank.stores }
+
+// SignalDatabase sends a signal to all processes of a member's database, but not to its keeper. It returns their number.
+func (s *Site) SignalDatabase(m BankMember, signal syscall.Signal) (n int) {
+	keeper, _ := s.supervisor.Status(m.Keeper)
+	data, err := filepath.EvalSymlinks(m.DataDir)
+	if err != nil || keeper.State != StateRunning {
+		return 0
+	}
+
+	for _, pid := range descendants(keeper.PID) {
+		// Each of the databases works in its data directory.
+		if dir, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); dir == data && system.Kill(pid, signal) == nil {
+			n++
+		}
+	}
+	return n
+}
 
 // ApplicationDSN returns what an application needs to find the primary of a store. For PostgreSQL, that is the output of `pentad store dsn`
 // with the application's account. Otherwise it leads to the forwarder of a sidecar in the last center.
@@ -173,6 +199,9 @@ func (b *bank) object(s BankStore) *v1alpha1.Store {
 		}
 		object.Spec.Members = append(object.Spec.Members, member)
 	}
+	if b.Failover {
+		object.Spec.Failover = &v1alpha1.StoreFailover{To: []string{s.Members[0].Center, s.Members[1].Center}, WithoutStandby: s.IsPair()}
+	}
 	if spec, last := &object.Spec, len(s.Members)-1; b.Elastic {
 		spec.Members, spec.ElasticMember = spec.Members[:last], &spec.Members[last]
 	}
@@ -209,7 +238,7 @@ func (s *Site) declareBank(ctx context.Context) error {
 			return err
 		}
 	}
-	if !s.bank.Pair && !s.bank.FiveCenters && !s.bank.Elastic {
+	if !s.bank.Pair && !s.bank.FiveCenters && !s.bank.Elastic && !s.bank.Failover {
 		_, err = c.Unitizations().Apply(ctx, s.bank.unitization(), options)
 	}
 	return err

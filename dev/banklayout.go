@@ -29,6 +29,8 @@ import (
 const (
 	// databaseListener is the name under which the port of a database is stored.
 	databaseListener = "database"
+	// pairName is the name of the store with two members.
+	pairName = "pair"
 	// createdWithin limits the creation of the databases. It takes a few seconds.
 	createdWithin = 3 * time.Minute
 )
@@ -47,7 +49,9 @@ func (s *Site) layBank() error {
 	}
 	s.bank = &bank{BankConfig: s.cfg.Bank, stores: []BankStore{{Name: "sync", Synchronous: true}, {Name: "async"}}}
 	if s.bank.Pair {
-		s.bank.stores = []BankStore{{Name: "pair", Synchronous: true}}
+		s.bank.stores = []BankStore{{Name: pairName, Synchronous: true}}
+	} else if s.bank.Failover {
+		s.bank.stores[1] = BankStore{Name: pairName, Synchronous: true}
 	} else if s.bank.FiveCenters {
 		s.bank.stores = []BankStore{{Name: "first", Synchronous: true}, {Name: "second", Synchronous: true}}
 	}
@@ -107,7 +111,7 @@ func (s *Site) layBank() error {
 // placeMembers gives the n-th store a member in each region.
 func (s *Site) placeMembers(n int, store *BankStore) error {
 	places := bankEstate().Places()
-	if s.bank.Pair {
+	if store.Name == pairName {
 		places = places[:2]
 	} else if s.bank.FiveCenters {
 		places = slices.Concat(places[n:], places[:n])

@@ -14,6 +14,9 @@ func (s *Site) CutFile() string { return s.path("cut.json") }
 // Cut cuts connections of the estate's network. It replaces all previous cuts. It takes effect a moment after it returns.
 func (s *Site) Cut(cuts ...cut.Between) error { return s.setCuts(cuts, nil) }
 
+// Isolate is like Cut, but cuts servers, relays or agents off from each other and from keepers. It requires BankConfig.Failover.
+func (s *Site) Isolate(processes ...string) error { return s.setCuts(nil, processes) }
+
 // setCuts is Cut that also isolates single processes. That needs Config.isolation.
 func (s *Site) setCuts(cuts []cut.Between, isolated []string) error {
 	s.cutting.Lock()

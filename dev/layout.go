@@ -84,7 +84,7 @@ func (s *Site) add(spec Spec, config process.Validator) error {
 	}
 	spec.Args = []string{string(cmp.Or(spec.command, spec.Role)), "--config", path}
 	spec.Env = append(spec.Env, cut.Env+"="+s.CutFile())
-	if s.cfg.isolation {
+	if s.cfg.isolation || s.cfg.Bank != nil && s.cfg.Bank.Failover {
 		spec.Env = append(spec.Env, cut.EnvProcess+"="+spec.Name)
 	}
 	return s.supervisor.Add(spec)

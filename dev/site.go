@@ -79,7 +79,7 @@ type Config struct {
 	ImageArchive string
 	// signing lets the servers sign certificates, which drills don't need.
 	signing bool
-	// isolation lets single processes be cut off. Then connections within a center also check the cuts, which drills don't need.
+	// isolation lets single processes be cut off. Then connections within a center also check the cuts, which most drills don't need.
 	isolation bool
 }
 

@@ -34,6 +34,7 @@ type bank struct {
 	// primary is the center of all primaries. The stores always move together.
 	primary   string
 	moves     []oracle.StoreMove
+	faults    []oracle.StoreFault
 	copies    []oracle.Copy
 	restored  []oracle.Copy
 	transfers transfers
@@ -53,7 +54,8 @@ func (c Config) bank() (*dev.BankConfig, error) {
 		return nil, process.Usagef("story %s: %w", c.Story, err)
 	}
 	bank := &dev.BankConfig{Driver: driver, Asynchronous: c.Plant == PlantAsynchronous, NoPermits: c.Plant == PlantAlive, Keep: c.Keep}
-	bank.MySQL, bank.Archive = c.Story == StoryMySQL, c.Story == StoryPostgres && c.Plant == ""
+	bank.MySQL, bank.Archive = c.Story == StoryMySQL, c.Story == StoryPostgres && c.Plant == "" && !c.Failover
+	bank.Failover = c.Failover
 	return bank, bank.Validate()
 }
 
@@ -72,6 +74,10 @@ func newBank(d *Drill) *bank {
 // story returns the steps. The primaries move back and forth between the first two regions, so each failure hits a member that has been
 // promoted or has rejoined. The last region has the applications, and never fails.
 func (b *bank) story() []step {
+	if b.cfg.Failover {
+		return b.failoverStory()
+	}
+
 	steps := []step{
 		{"steady", "keepers open the primaries, and transfers begin", b.begin},
 		{"evacuate", "planned: a Switchover moves both primaries out of their region", b.evacuate},
@@ -114,6 +120,12 @@ func (b *bank) await(ctx context.Context, what string, check func() error) error
 
 // begin creates the tables, and starts the clients.
 func (b *bank) begin(ctx context.Context) error {
+	if b.cfg.Failover {
+		if err := b.arm(ctx); err != nil {
+			return err
+		}
+	}
+
 	for _, s := range b.stores {
 		if err := b.await(ctx, "the tables of "+s.Name, func() error { return b.createTables(ctx, s.Member(b.primary)) }); err != nil {
 			return err
@@ -198,8 +210,8 @@ func (b *bank) precheck(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("%s has not reported its pause in %s", s.Name, state.Moves[0].Switchover))
 		}
 		for _, c := range state.Checks {
-			if c.Light == answers.Red {
-				errs = append(errs, fmt.Errorf("the check %s of %s %s is red: %s", c.Name, s.Name, c.Member, c.Finding))
+			if c.Light == answers.Red || c.Name == failoverCheck && c.Light != answers.Green {
+				errs = append(errs, fmt.Errorf("the check %s of %s %s is %s: %s", c.Name, s.Name, c.Member, c.Light, c.Finding))
 			}
 		}
 		for _, m := range state.Members {
@@ -249,6 +261,7 @@ func (b *bank) endClients() {
 // history returns the records of the story. The clients must have ended.
 func (b *bank) history() *oracle.BankHistory {
 	h := &oracle.BankHistory{Transfers: b.transfers.all, Moves: b.moves, Copies: b.copies, Restored: b.restored}
+	h.Failover, h.Faults = b.cfg.Failover, b.faults
 	for _, s := range b.stores {
 		store := oracle.BankStore{
 			Name: s.Name, Primary: s.Members[0].Center, Synchronous: s.Synchronous, RollsBack: s.Synchronous && b.cfg.Story == StoryMariaDB,

@@ -156,17 +156,22 @@ func (b *bank) killLeaders(ctx context.Context) error {
 	return nil
 }
 
+// lead makes the server in a center the Raft leader.
+func (b *bank) lead(ctx context.Context, center string) error {
+	return b.await(ctx, dev.ServerName(center)+" to lead", func() error {
+		if b.leader(ctx) == dev.ServerName(center) {
+			return nil
+		}
+		return errors.Join(errors.New("another server leads"), b.client.TransferLeadership(ctx, center))
+	})
+}
+
 // killLeaderIn kills the leader as soon as the leader's own API shows a phase. A short phase may be over by then, so the report names the
 // phase in which the leader really died.
 func (b *bank) killLeaderIn(ctx context.Context, phase v1alpha1.SwitchoverPhase) error {
 	center, name := b.fullPlaces()[0].Center, "leader-"+strings.ToLower(string(phase))
 	leader := dev.ServerName(center)
-	if err := b.await(ctx, leader+" to lead", func() error {
-		if b.leader(ctx) == leader {
-			return nil
-		}
-		return errors.Join(errors.New("another server leads"), b.client.TransferLeadership(ctx, center))
-	}); err != nil {
+	if err := b.lead(ctx, center); err != nil {
 		return err
 	}
 	c, err := b.site.Client(0, b.site.API()[0])

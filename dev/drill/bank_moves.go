@@ -52,17 +52,23 @@ func (b *bank) move(ctx context.Context, name string, spec v1alpha1.SwitchoverSp
 	if err != nil {
 		return err
 	}
-	for _, planned := range s.Status.StorePlan {
-		b.moves = append(b.moves, oracle.StoreMove{
-			Switchover: name, Step: b.recorder.step(), Store: planned.Store, From: planned.Primary, To: planned.ToPrimary,
-			Disaster: spec.Mode == v1alpha1.SwitchoverDisaster, Fenced: began(s, v1alpha1.PhaseCatchingUp), Opened: began(s, v1alpha1.PhaseOpened),
-		})
-		b.primary = planned.ToPrimary
-	}
+	b.noteMoves(s)
 	if s.Status.Phase != v1alpha1.PhaseDone {
 		return fmt.Errorf("switchover %s is %s: %s", name, s.Status.Phase, s.Status.Message)
 	}
 	return nil
+}
+
+// noteMoves records what a switchover did to each store.
+func (b *bank) noteMoves(s *v1alpha1.Switchover) {
+	for _, planned := range s.Status.StorePlan {
+		b.moves = append(b.moves, oracle.StoreMove{
+			Switchover: s.Name, Step: b.recorder.step(), Store: planned.Store, From: planned.Primary, To: planned.ToPrimary,
+			Disaster: s.Spec.Mode == v1alpha1.SwitchoverDisaster, Automatic: s.Annotations[v1alpha1.CauseAnnotation] != "",
+			Fenced: began(s, v1alpha1.PhaseCatchingUp), Opened: began(s, v1alpha1.PhaseOpened),
+		})
+		b.primary = planned.ToPrimary
+	}
 }
 
 // moveDespite runs a planned switchover under a fault, so that no bound for speed applies.
@@ -131,7 +137,7 @@ func (b *bank) awaitMeasurements(ctx context.Context) error {
 			if s, err := b.client.Switchovers().Get(ctx, m.Switchover, metav1.GetOptions{}); err == nil {
 				noteMeasured(m, s.Status.Measured)
 			}
-			complete = complete && m.WithoutWrites != nil && (m.Loss != nil || !m.Disaster)
+			complete = complete && m.WithoutWrites != nil && (m.Loss != nil || !m.MayLose())
 		}
 		return complete
 	})

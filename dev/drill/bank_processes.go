@@ -101,7 +101,7 @@ func (b *bank) outlive(ctx context.Context, what string, away time.Duration, pro
 
 // killServers leaves only the promises of the other members to keep the primaries open.
 func (b *bank) killServers(ctx context.Context) error {
-	away := 2 * time.Minute
+	away := serversAway
 	if b.cfg.Short {
 		away = permitEnds
 	}

@@ -19,6 +19,8 @@ func TestFlagsThatDontFitAStoryWithDatabasesAreRefused(t *testing.T) {
 		"story mariadb has the faults asynchronous and":         {Story: StoryMariaDB, Plant: PlantRemoval},
 		"story postgres has an estate of its own":               {Story: StoryPostgres, Estate: "plain"},
 		`gateways: "on" needs story units or sale`:              {Story: StoryPostgres, Gateways: GatewaysOn},
+		"failover: it needs a database":                         {Failover: true},
+		"the drill of failover has no planted faults":           {Story: StoryMySQL, Failover: true, Plant: PlantAlive},
 		`estate: "bank" needs story postgres, mariadb or mysql`: {Story: StoryDiscovery, Estate: "bank"},
 	} {
 		cfg.Data = "unused"

@@ -47,6 +47,8 @@ type Config struct {
 	Story string
 	// Short runs the short form of a story with real databases.
 	Short bool
+	// Failover replaces the steps of a story with real databases by the faults that Pentad must handle without a person.
+	Failover bool
 	// Plant breaks something on purpose, to show that the verdict finds it. It is one of Plants, or empty.
 	Plant string
 	// Gateways is GatewaysAuto, GatewaysOn or GatewaysOff. Empty means GatewaysAuto.

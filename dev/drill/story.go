@@ -37,6 +37,8 @@ func (c *Config) story() error {
 	switch {
 	case c.Short:
 		return process.Usagef("short: only the stories %s, %s and %s have a short form: leave this out", StoryPostgres, StoryMariaDB, StoryMySQL)
+	case c.Failover:
+		return process.Usagef("failover: it needs a database: add --story %s, %s or %s", StoryPostgres, StoryMariaDB, StoryMySQL)
 	case c.Estate == dev.BankEstate:
 		return process.Usagef("estate: %q needs story %s, %s or %s", c.Estate, StoryPostgres, StoryMariaDB, StoryMySQL)
 	case c.Plant == PlantAlive:
@@ -73,6 +75,8 @@ func (c *Config) story() error {
 func (c *Config) bankStory() error {
 	c.Story = cmp.Or(c.Story, StoryPostgres)
 	switch {
+	case c.Plant != "" && c.Failover:
+		return process.Usagef("plant: %q: the drill of failover has no planted faults: leave out --plant or --failover", c.Plant)
 	case c.Plant != "" && c.Plant != PlantAsynchronous && c.Plant != PlantAlive:
 		return process.Usagef("plant: %q: story %s has the faults %s and %s", c.Plant, c.Story, PlantAsynchronous, PlantAlive)
 	case c.Estate != "" && c.Estate != dev.BankEstate:

@@ -66,7 +66,9 @@ func (d *Drill) switchOverAfter(ctx context.Context, name string, spec v1alpha1.
 
 func (d *Drill) notePlan(run *oracle.Switchover, plan []v1alpha1.PlannedMove) {
 	run.Moved = movedRanges(plan)
-	d.recorder.note(fmt.Sprintf("%s: %s", run.Name, planInWords(plan)))
+	if len(plan) > 0 {
+		d.recorder.note(fmt.Sprintf("%s: %s", run.Name, planInWords(plan)))
+	}
 }
 
 // followSwitchover records an approved switchover until its end, and expects that it is done.

@@ -22,6 +22,9 @@ type BankHistory struct {
 	Copies []Copy
 	// Restored contains the data that a recovery from each store's first base backup and its archive gave at the end.
 	Restored []Copy
+	// Failover says that the story tests automatic failover. Faults then has each store's part in each fault.
+	Failover bool
+	Faults   []StoreFault
 }
 
 // BankStore is a store at the beginning of the story.
@@ -75,6 +78,8 @@ type StoreMove struct {
 	// From and To are the centers of the primary.
 	From, To string
 	Disaster bool
+	// Automatic says that Pentad began the switchover by itself.
+	Automatic bool
 	// Fault names a fault that the drill caused during a planned switchover. No bound for speed applies then.
 	Fault string
 	// Fenced is when the servers had the evidence of the fence, and Opened is when they ordered the new primary to open. Zero means never.
@@ -87,6 +92,9 @@ type StoreMove struct {
 	Left  []int64
 	Parts []Part
 }
+
+// MayLose reports whether the move is a Disaster with a new primary. One that only drops a standby has no loss to report.
+func (m StoreMove) MayLose() bool { return m.Disaster && m.From != m.To }
 
 // Loss is the loss that Pentad reported.
 type Loss struct {

@@ -14,6 +14,7 @@ const (
 	RuleBalances = "balances conserved"
 	RuleCopies   = "all members equal"
 	RuleArchive  = "the archive restores the primary's data"
+	RuleGoesOn   = "writes continue, or resume without a person"
 	RuleOverhead = "planned: no writes beyond the database's own time"
 )
 
@@ -22,6 +23,9 @@ func judgeBank(h History, bounds Bounds) (promises, speeds []Finding) {
 	promises = []Finding{b.nothingLost(), b.reported(), b.fenced(), b.oneWriter(), b.balances(), b.copies()}
 	if slices.ContainsFunc(b.Stores, func(s BankStore) bool { return s.Archived }) {
 		promises = append(promises, b.archives())
+	}
+	if b.Failover {
+		return append(promises, b.goesOn(), noCrash(h), steps(h), b.seen()), nil
 	}
 	return append(promises, noCrash(h), steps(h), b.seen()), []Finding{b.overhead(bounds)}
 }
@@ -42,7 +46,7 @@ func (b *Bank) nothingLost() Finding {
 		if !b.missing(t.Store, t.ID) {
 			continue
 		}
-		if end := b.endedBy(t); end != nil && end.Disaster && !b.store(t.Store).Synchronous {
+		if end := b.endedBy(t); end != nil && end.MayLose() && !b.store(t.Store).Synchronous {
 			accepted++
 		} else {
 			f.violation("%s was acknowledged, and is missing", t)
@@ -62,7 +66,7 @@ func (b *Bank) reported() Finding {
 		missing := b.Missing(m)
 		open += missing.Most - missing.Least
 		switch {
-		case m.Loss == nil && m.Disaster:
+		case m.Loss == nil && m.MayLose():
 			f.violation("%s never reported the loss of %s; %s are missing", m.Switchover, m.Store, missing)
 		case m.Loss == nil:
 		case m.Loss.Uncounted != "":
@@ -226,7 +230,7 @@ func (b *Bank) archives() Finding {
 // seen checks that the story put the promises to a test.
 func (b *Bank) seen() Finding {
 	f := Finding{Rule: RuleSeen, Bound: "some of each kind of event"}
-	planned, lost := 0, 0
+	planned, lost, automatic := 0, 0, 0
 	for _, m := range b.Moves {
 		if _, known := b.ApplicationGap(m); !known {
 			f.violation("applications got no acknowledgement from %s before or after %s", m.Store, m.Switchover)
@@ -234,19 +238,25 @@ func (b *Bank) seen() Finding {
 		if m.WithoutWrites == nil {
 			f.violation("%s never reported how long %s took no writes", m.Switchover, m.Store)
 		}
+		if m.Automatic {
+			automatic++
+		}
 		if m.Disaster {
 			lost += b.Missing(m).Acknowledged
 		} else {
 			planned++
 		}
 	}
-	for _, c := range []struct {
+
+	type count struct {
 		what string
 		n    int
-	}{
-		{"planned switchover", planned}, {"Disaster that lost an acknowledged transfer", lost},
-		{"transfer that a fenced primary refused", b.refusedAfterFences()},
-	} {
+	}
+	needed := []count{{"planned switchover", planned}, {"Disaster that lost an acknowledged transfer", lost}}
+	if b.Failover {
+		needed = []count{{"automatic failover", automatic}, {"fault", len(b.Faults)}}
+	}
+	for _, c := range append(needed, count{"transfer that a fenced primary refused", b.refusedAfterFences()}) {
 		if c.n == 0 {
 			f.violation("no %s", c.what)
 		}

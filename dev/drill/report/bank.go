@@ -16,6 +16,22 @@ type Bank struct {
 	Refused      int         `json:"refused"`
 	Unknown      int         `json:"unknown"`
 	Moves        []StoreMove `json:"moves"`
+	// Faults is empty unless the story tests automatic failover.
+	Faults []StoreFault `json:"faults,omitempty"`
+}
+
+// StoreFault is what one fault cost one store.
+type StoreFault struct {
+	Name  string `json:"name"`
+	Store string `json:"store"`
+	// ClientsMS is the longest time in which no client got an acknowledgement, and ApplicationsMS the same without the stubborn clients.
+	ClientsMS      float64 `json:"clientsMS"`
+	ApplicationsMS float64 `json:"applicationsMS"`
+}
+
+// Cells returns the two times of the fault's row in a table.
+func (f StoreFault) Cells() []string {
+	return []string{wholeMS(f.ClientsMS), wholeMS(f.ApplicationsMS)}
 }
 
 // StoreMove is what one switchover cost one store. Times that are unknown are negative.
@@ -86,6 +102,12 @@ func buildBank(h *oracle.BankHistory) *Bank {
 		}
 		out.Moves = append(out.Moves, move)
 	}
+	for _, f := range h.Faults {
+		clients, applications := records.Pauses(f)
+		out.Faults = append(out.Faults, StoreFault{
+			Name: f.Name, Store: f.Store, ClientsMS: millis(clients), ApplicationsMS: millis(applications),
+		})
+	}
 	return out
 }
 
@@ -139,15 +161,29 @@ func (k *Bank) text(b *strings.Builder) {
 	if k == nil {
 		return
 	}
-	const row = "  %-18s %-6s %-13s %9s %9s %13s %10s %9s %11s %13s\n"
-	fmt.Fprintf(b, "\n  %-45s %-39s %s\n", "", "time without writes (RTO)", "transactions lost (RPO)")
-	fmt.Fprintf(b, row, "switchover", "store", "primary", "log", "clients", "applications", "databases", "reported", "missing", "acknowledged")
+	width := 18
+	for _, m := range k.Moves {
+		width = max(width, len(m.Switchover))
+	}
+
+	const row = "  %-*s %-6s %-13s %9s %9s %13s %10s %9s %11s %13s\n"
+	fmt.Fprintf(b, "\n  %-*s %-39s %s\n", width+27, "", "time without writes (RTO)", "transactions lost (RPO)")
+	fmt.Fprintf(b, row, width, "switchover", "store", "primary",
+		"log", "clients", "applications", "databases", "reported", "missing", "acknowledged")
 	for _, m := range k.Moves {
 		c := m.Cells()
-		fmt.Fprintf(b, row, m.Switchover, m.Store, m.From+" to "+m.To, c[0], c[1], c[2], c[3], c[4], c[5], c[6])
+		fmt.Fprintf(b, row, width, m.Switchover, m.Store, m.From+" to "+m.To, c[0], c[1], c[2], c[3], c[4], c[5], c[6])
 		for _, line := range m.Lines() {
 			fmt.Fprintf(b, "       %s\n", line)
 		}
 	}
 	fmt.Fprintf(b, "  transfers: %d acknowledged, %d refused, %d with an unknown outcome\n", k.Acknowledged, k.Refused, k.Unknown)
+
+	if len(k.Faults) > 0 {
+		const row = "  %-50s %-6s %9s %13s\n"
+		fmt.Fprintf(b, "\n"+row, "longest time without writes", "store", "clients", "applications")
+		for _, f := range k.Faults {
+			fmt.Fprintf(b, row, f.Name, f.Store, f.Cells()[0], f.Cells()[1])
+		}
+	}
 }

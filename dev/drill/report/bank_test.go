@@ -27,6 +27,7 @@ func TestTheReportOfABankShowsTheLogBesideWhatClientsSaw(t *testing.T) {
 			WithoutWrites: new(6400 * time.Millisecond), Loss: &oracle.Loss{Transactions: 1},
 			Parts: []oracle.Part{{Member: "b", Step: "Open", Name: "<promote>", Took: 120 * time.Millisecond, Own: true}},
 		}},
+		Faults: []oracle.StoreFault{{Name: "a machine dies", Store: "bank", Period: oracle.Period{From: second(3), To: second(9)}}},
 		Copies: []oracle.Copy{{Store: "bank", Member: "b", Bookings: []oracle.Booking{{ID: 2}}}},
 	}}
 	r := report.Build(report.Input{History: h, Began: second(1), Ended: second(10)})
@@ -34,8 +35,9 @@ func TestTheReportOfABankShowsTheLogBesideWhatClientsSaw(t *testing.T) {
 		write func(io.Writer) error
 		want  []string
 	}{
-		"text": {r.Text, []string{"disaster bank a to b 6400 ms 6500 ms 6500 ms 120 ms 1 1 1", "b, in ms: Open: <promote> 120"}},
-		"page": {r.HTML, []string{"6400 ms", "Open: &lt;promote&gt; 120", `<svg xmlns`}},
+		"text": {r.Text, []string{"disaster bank a to b 6400 ms 6500 ms 6500 ms 120 ms 1 1 1", "b, in ms: Open: <promote> 120",
+			"a machine dies bank 6500 ms 6500 ms"}},
+		"page": {r.HTML, []string{"6400 ms", "Open: &lt;promote&gt; 120", `<svg xmlns`, `dies</td><td>bank</td><td class="n">6500 ms`}},
 		"svg":  {r.StoresSVG, []string{"clients 6500 ms, log 6400 ms", "lost: 1 reported, 1 missing", "&lt;promote&gt;: 120 ms"}},
 	} {
 		var out strings.Builder

@@ -74,6 +74,10 @@ func (r Report) Text(w io.Writer) error {
 		speed bool
 		no    string
 	}{{"promise", false, "NO"}, {"speed", true, "SLOW"}} {
+		if !slices.ContainsFunc(r.Verdict.Findings, func(f oracle.Finding) bool { return f.Speed == part.speed }) {
+			continue
+		}
+
 		fmt.Fprintf(&b, "\n  %-4s %-50s %s\n", "", part.name, "measured (bound)")
 		for _, f := range r.Verdict.Findings {
 			if f.Speed == part.speed {

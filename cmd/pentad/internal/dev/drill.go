@@ -33,6 +33,7 @@ an overload and the death of a region, and back again. It has gateways if Envoy 
 
 The stories postgres, mariadb and mysql move real databases under bank transfers, and compare the loss that Pentad reports with what is
 missing. They need the Debian package postgresql or mariadb-server, or MySQL 8.4 in the PATH or in the directory PENTAD_MYSQL_BIN.
+With --failover, machines die, databases hang and all servers stop, and the stores must go on without a person.
 
 Exit status: 0 the verdict is yes, 1 the verdict is no or the drill failed to run, 2 a wrong flag, file or folder. Ctrl-C stops
 the drill, and still writes a report of what happened until then.`,
@@ -59,6 +60,8 @@ the drill, and still writes a report of what happened until then.`,
 	flags.BoolVar(&config.Untimed, "untimed", false, "for a busy machine: report the promises that rest on a time limit, but leave them out of the verdict")
 	flags.StringVar(&config.Story, "story", "", "the story of the drill: "+strings.Join(drill.Stories(), ", ")+" (default: the first)")
 	flags.BoolVar(&config.Short, "short", false, "run the short form of the story postgres, mariadb or mysql")
+	flags.BoolVar(&config.Failover, "failover", false,
+		"in the story postgres, mariadb or mysql: test automatic failover instead of switchovers")
 	flags.StringVar(&config.Plant, "plant", "", "plant a fault, to check that the verdict finds it: "+strings.Join(drill.Plants(), ", "))
 	flags.StringVar(&config.Gateways, "gateways", drill.GatewaysAuto,
 		"gateways, and in the story units a service in Python: on, off, or auto (on if Envoy and python3 are installed)")
