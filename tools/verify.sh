@@ -81,8 +81,10 @@ console() { step "the console in a real browser" make e2e-console; }
 stores() { step "the drivers, with real databases" make e2e-stores PART=drivers; }
 keepers() { step "keepers and whole estates, with real databases" make e2e-stores PART=keepers; }
 failover() { step "automatic failover, with real databases" make e2e-stores PART=failover; }
+no-failover() { step "faults that must cause no failover, with real databases" make e2e-stores PART=no-failover; }
 
-store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1; }
+store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1 PART=switchovers; }
+failover-drills() { step "the drills of automatic failover" make drill-stores SHORT=1 PART=failover; }
 
 releases='^Test(Releases|Moves)' applications='^Test(ApplicationsInACluster|Division|Workloads|TheLargestApplication)'
 members='^Test(MemberChart|MemberManifest|AnIdentity)'

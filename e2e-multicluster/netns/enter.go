@@ -15,11 +15,14 @@ const entered = "PENTAD_E2E_ENTERED"
 
 // Enter runs this executable again in a network namespace of its own, with the same arguments, and returns its exit
 // status. In that process it returns true at once, and does nothing.
-func Enter() (inside bool, status int, err error) {
+func Enter() (inside bool, status int, err error) { return EnterWith(os.Args[1:]...) }
+
+// EnterWith is Enter with other arguments.
+func EnterWith(args ...string) (inside bool, status int, err error) {
 	if os.Getenv(entered) != "" {
 		return true, 0, nil
 	}
-	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
+	cmd := exec.Command("/proc/self/exe", args...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), entered+"=1")

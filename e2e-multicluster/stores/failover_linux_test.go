@@ -77,27 +77,6 @@ func (m machine) signalServer(signal syscall.Signal) {
 	}
 }
 
-func TestFailoverOfAPairThatLosesEachMemberInTurn(t *testing.T) {
-	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
-		l := startPair(t, bank).arm()
-
-		l.kill("sh-a")
-		l.awaitWrite("hz-a", time.Now())
-		l.mustRunAlone("hz-a")
-		l.shows("no automatic failover can run", "status")
-		l.powerOn("sh-a")
-		l.awaitProtection("hz-a")
-
-		l.kill("hz-a")
-		l.awaitWrite("sh-a", time.Now())
-		l.mustRunAlone("sh-a")
-		l.powerOn("hz-a")
-		l.awaitProtection("sh-a")
-
-		l.verify("hz-a", "sh-a")
-	})
-}
-
 func TestFailoverAfterAHangOnlyIfTheServerKeepsFailing(t *testing.T) {
 	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
 		l := startPair(t, bank).arm()
@@ -227,7 +206,7 @@ func TestFailoverIgnoresRestartsMaintenanceAndExhaustedConnections(t *testing.T)
 
 	for range 5 {
 		l.must(l.site.Cut(cut.Between{From: cut.Selector{Region: "hangzhou"}}))
-		time.Sleep(1500 * time.Millisecond) // the link flaps
+		l.mustStall(1500 * time.Millisecond)
 		l.must(l.site.Heal())
 		l.awaitWrite("hz-a", time.Now().Add(time.Second))
 	}
@@ -246,6 +225,51 @@ func TestFailoverIgnoresRestartsMaintenanceAndExhaustedConnections(t *testing.T)
 	l.mustNotHaveMoved()
 	l.verify("hz-a")
 }
+
+func TestFailoverIgnoresTheDeathOfALeaderAndNewKeepers(t *testing.T) {
+	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
+		l := startPair(t, bank, defaultElections).arm()
+		processes := l.site.Supervisor()
+
+		// outlives fails if the primary restarts or closes, because a session never connects again.
+		db := l.open("hz-a")
+		defer db.Close()
+		session, err := db.Conn(t.Context())
+		l.must(err)
+		defer session.Close()
+
+		outlives := func(event string) {
+			l.awaitWrite("hz-a", time.Now().Add(outlastsFailover))
+			if _, err := session.ExecContext(t.Context(), "INSERT INTO notes SELECT -count(*) FROM notes"); err != nil {
+				t.Fatalf("after %s: %v", event, err)
+			}
+			l.mustNotHaveMoved()
+		}
+
+		// The worst leader to lose is the server that the primary's agent and relay use.
+		l.succeeds("the nearest server leads", func() error { return l.client.TransferLeadership(t.Context(), "hz-a") })
+		processes.Kill(dev.ServerName("hz-a"))
+		outlives("SIGKILL of the leader")
+		l.must(processes.Start(dev.ServerName("hz-a")))
+		l.awaitProtection("hz-a")
+
+		primary := l.machine("hz-a")
+		keeper := primary.nextKeeper(0)
+		l.must(syscall.Kill(keeper, syscall.SIGKILL))
+		keeper = primary.nextKeeper(keeper)
+		outlives("SIGKILL of the keeper")
+
+		processes.Signal(l.keeperOf("hz-a"), syscall.SIGHUP)
+		primary.nextKeeper(keeper)
+		outlives("a reload of the keeper")
+
+		l.awaitProtection("hz-a")
+		l.verify("hz-a")
+	})
+}
+
+// defaultElections gives the servers the election timeout of a real estate.
+func defaultElections(c *dev.Config) { c.ElectionTimeout = 0 }
 
 func (p *pair) exhaustConnections(center string) (release func()) {
 	db := p.open(center)

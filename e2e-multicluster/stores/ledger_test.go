@@ -70,6 +70,19 @@ func (l *ledger) awaitWrite(center string, after time.Time) {
 	})
 }
 
+// mustStall lets a cut last for some time. It checks that the cut separates the databases of a pair, so that no commit ends.
+func (l *ledger) mustStall(d time.Duration) {
+	l.Helper()
+	begun := time.Now()
+	time.Sleep(d) // the length of the cut
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if last := l.acknowledged[len(l.acknowledged)-1]; last.sent.After(begun.Add(d / 2)) {
+		l.Errorf("%s acknowledged a write that was sent %s after the cut", last.center, last.sent.Sub(begun))
+	}
+}
+
 // verify checks that exactly these members have written, one after the other, and that the last one has every write.
 func (l *ledger) verify(want ...string) {
 	l.Helper()
