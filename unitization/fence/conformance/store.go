@@ -28,6 +28,8 @@ type Store struct {
 	// Interrupt makes Do cancel each step in each of its parts, replace the driver as after a crash of the keeper, and repeat the step. With
 	// InterruptServer, the server is halted too.
 	Interrupt, InterruptServer bool
+	// Planned makes all orders those of a planned switchover.
+	Planned bool
 
 	t     testing.TB
 	ctx   context.Context
@@ -131,7 +133,7 @@ func (s *Store) Node(name string) *Node {
 // Task returns what the keeper of a member gets for an order.
 func (s *Store) Task(member string, order fence.Order) fence.Task {
 	order.Store = "orders"
-	task := fence.Task{Order: order, Self: member, Driver: s.group.Driver, Acknowledgements: s.group.Acknowledgements}
+	task := fence.Task{Order: order, Self: member, Driver: s.group.Driver, Acknowledgements: s.group.Acknowledgements, Planned: s.Planned}
 	for _, node := range s.Nodes {
 		task.Members = append(task.Members, fence.Member{Name: node.Name, Address: node.Address})
 	}

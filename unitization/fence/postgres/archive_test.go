@@ -53,8 +53,8 @@ func (w world) expectRestore(backup, primary string) *conformance.Server {
 // movePlanned is Move with Task.Planned at the target's Open.
 func (w world) movePlanned(token uint64, target string) {
 	w.t.Helper()
-	w.Give(fence.Order{Action: fence.CatchUp, Member: target, Token: token, Position: w.Fence(token)})
-	w.Give(fence.Order{Action: fence.Promote, Member: target, Token: token})
+	w.Give(fence.Order{Action: fence.CatchUp, Member: target, Token: token - 1, Position: w.Fence(token - 1)})
+	w.Give(fence.Order{Action: fence.Promote, Member: target, Token: token - 1})
 	step := fence.Step{Task: w.Task(target, opened(target, token)), Doing: func(string, string) {}}
 	step.Planned = true
 	w.Must(w.Node(target).Database.Open(w.t.Context(), step))

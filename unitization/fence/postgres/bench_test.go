@@ -17,12 +17,13 @@ func BenchmarkPlannedMove(b *testing.B) {
 	for acknowledgements, name := range []string{"asynchronous", "synchronous"} {
 		b.Run(name, func(b *testing.B) {
 			s := conformance.Start(b, create(b, acknowledgements, "a", "b", "c").describe())
+			s.Planned = true
 			s.Load()
 			var pause, floor time.Duration
 			var token uint64
 			from, to := "a", "b"
 			for b.Loop() {
-				token++
+				token += 2 // Open has the token after that of Promote
 				s.AwaitWrites(from)
 				for _, node := range s.Nodes { // a keeper inspects its member all the time
 					node.Database.Inspect(b.Context(), s.Task(node.Name, fence.Order{Action: fence.Open, Member: from, Token: token - 1}))
@@ -40,7 +41,7 @@ func BenchmarkPlannedMove(b *testing.B) {
 					})
 				}
 				s.Give(promote, to)
-				s.Give(fence.Order{Action: fence.Open, Member: to, Token: token}, to)
+				s.Give(fence.Order{Action: fence.Open, Member: to, Token: token + 1}, to)
 				followers.Wait()
 				s.AwaitWrites(to)
 				pause += s.Oracle.LongestPause(began)
@@ -52,8 +53,8 @@ func BenchmarkPlannedMove(b *testing.B) {
 				from, to = to, from
 			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(pause.Milliseconds())/float64(token), "pause-ms")
-			b.ReportMetric(float64(floor.Milliseconds())/float64(token), "restart-ms")
+			b.ReportMetric(float64(pause.Milliseconds())/float64(b.N), "pause-ms")
+			b.ReportMetric(float64(floor.Milliseconds())/float64(b.N), "restart-ms")
 			b.ReportMetric(float64(pause)/float64(floor), "pause/restart")
 		})
 	}

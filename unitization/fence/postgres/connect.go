@@ -26,6 +26,8 @@ const (
 	sessionName = "pentad"
 	// peerLimit limits a connection attempt, and a question to another member.
 	peerLimit = 5 * time.Second
+	// questionGrace is how long a question may go on after its step was cancelled.
+	questionGrace = 300 * time.Millisecond
 	// maxIdle limits the idle connections to one server. One serves the step, and one serves Status or Inspect.
 	maxIdle = 2
 	// tooManyConnections is the SQLSTATE of a login for which the server has no room.
@@ -160,6 +162,18 @@ func (d *Driver) with(ctx context.Context, member fence.Member, use func(*pgx.Co
 			return explain(err)
 		}
 	}
+}
+
+// withGrace returns a context for a question, which ends after limit, or questionGrace after ctx. pgx closes a connection whose
+// context ends. The order Open replaces Promote while a follower asks its source, and a new connection takes several round trips.
+func withGrace(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if ctx.Err() != nil {
+		return ctx, func() {}
+	}
+
+	graced, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(questionGrace, cancel) })
+	return graced, func() { stop(); cancel() }
 }
 
 // exec runs statements at a member, in one transaction.

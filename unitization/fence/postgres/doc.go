@@ -7,7 +7,7 @@ package postgres
 // primary, in the database postgres. It sets no password.
 const SetupSQL = `CREATE ROLE pentad LOGIN REPLICATION IN ROLE pg_monitor, pg_checkpoint;
 GRANT ALTER SYSTEM ON PARAMETER primary_conninfo, synchronous_standby_names TO pentad;
-GRANT EXECUTE ON FUNCTION pg_promote, pg_reload_conf, pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
+GRANT EXECUTE ON FUNCTION pg_promote, pg_reload_conf, pg_switch_wal, pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
   pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean), pg_hba_file_rules, pg_show_all_file_settings TO pentad;
 GRANT SELECT ON pg_hba_file_rules, pg_file_settings TO pentad;
 CREATE SCHEMA pentad;

@@ -45,10 +45,15 @@ func (d *Driver) drain(ctx context.Context, step fence.Step) error {
 		// A commit flushes all WAL before it. It waits for that only if its transaction has written a record.
 		_, err := conn.Exec(limited, `SET LOCAL synchronous_commit = local; UPDATE pentad.token SET opened = opened
 			WHERE token = (SELECT max(token) FROM pentad.token) AND pg_current_wal_flush_lsn() < pg_current_wal_insert_lsn()`)
-		if err == nil {
-			ending = flushed
+		if err != nil {
+			return err
 		}
-		return err
+
+		ending = flushed
+		if step.Planned {
+			sendLastWrites(limited, conn)
+		}
+		return nil
 	})
 	if err != nil {
 		d.site.Log.Warn("can't flush the WAL before the fence, so commits without synchronous_commit may be lost", "error", err)

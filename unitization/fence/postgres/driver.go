@@ -36,6 +36,8 @@ type Driver struct {
 	repairs  background
 	loaded   atomic.Int64
 	readBack atomic.Pointer[readBack]
+	// connecting runs prepareHandover.
+	connecting background
 	// readOnly is the last answer of sessionsAreReadOnly.
 	readOnly atomic.Bool
 	// fencing is set while Fence restarts an open primary.
@@ -103,6 +105,7 @@ func New(config Config, site fence.Site) (*Driver, error) {
 // Close implements fence.Database.
 func (d *Driver) Close() {
 	d.repairs.stop()
+	d.connecting.stop()
 	d.pool.close()
 }
 

@@ -158,12 +158,14 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 	if err := d.reportLoss(ctx, step, own, source, own.end); err != nil {
 		return err
 	}
-	step.Doing("connect", from.Name)
 	if err := d.notes.change(func(n *notes) { n.Wrote, n.Replaced, n.Timeline, n.Reached = false, false, 0, 0 }); err != nil {
 		return err
 	}
 	if !configured && step.Order.Token > 0 { // the server fetches no history file that it has, not even in place of a wrong one
 		if err := d.dropTimelinesAfter(own.timeline()); err != nil {
+			return err
+		}
+		if err := d.seed(ctx, step, own, source); err != nil {
 			return err
 		}
 	}
@@ -172,6 +174,8 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 			return err
 		}
 	}
+
+	step.Doing("connect", from.Name)
 	if err := d.set(ctx, primaryConninfo, conninfo); err != nil {
 		return err
 	}
@@ -180,7 +184,14 @@ func (d *Driver) attach(ctx context.Context, step fence.Step, from fence.Member,
 
 // nameAt returns the member's application_name at its source. Under the token 0, a standby keeps the name that the operator gave it, because
 // the primary's synchronous_standby_names may list that one. An empty name means the server's default.
+//
+// Under the order Promote, the name has the next token. The order Open gets that token unless another switchover takes it first,
+// so the standby needn't connect again while commits wait for it. No other member can be opened under that token.
 func (d *Driver) nameAt(ctx context.Context, task fence.Task) (string, error) {
+	if task.Order.Action == fence.Promote {
+		return d.standbyName(task.Self, task.Order.Token+1), nil
+	}
+
 	name := d.standbyName(task.Self, task.Order.Token)
 	if task.Order.Token > 0 {
 		return name, nil

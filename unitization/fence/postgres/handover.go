@@ -72,6 +72,22 @@ func backlog(w *wal, statuses []string) []string {
 	})
 }
 
+// prepareHandover connects to the old primary in the background, so that takeOverArchive finds a connection in the pool. The fence has
+// ended the previous ones.
+func (d *Driver) prepareHandover(ctx context.Context, step fence.Step) {
+	old := slices.IndexFunc(step.Others(), func(m fence.Member) bool { return m.Name == d.notes.read().Primary.Member })
+	if !step.Planned || old < 0 {
+		return
+	}
+
+	d.connecting.start(ctx, func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, peerLimit)
+		defer cancel()
+
+		_ = d.exec(ctx, step.Others()[old], "SELECT") // takeOverArchive reports a member that doesn't answer
+	})
+}
+
 // takeOverArchive runs before a promotion. It doesn't fail for the archive or the old primary: the check archive reports what is left.
 func (d *Driver) takeOverArchive(ctx context.Context, step fence.Step) error {
 	mode, err := d.setting(ctx, "archive_mode")

@@ -147,9 +147,9 @@ func twoPromotions(w world, _ bool) string {
 
 // writeBeforeTheToken cancels an Open between the promotion and the token, and lets an application write.
 func writeBeforeTheToken(w world, broken bool) string {
-	position := w.Fence(10)
-	w.Give(fence.Order{Action: fence.CatchUp, Member: "b", Token: 10, Position: position})
-	w.Give(fence.Order{Action: fence.Promote, Member: "b", Token: 10})
+	position := w.Fence(9)
+	w.Give(fence.Order{Action: fence.CatchUp, Member: "b", Token: 9, Position: position})
+	w.Give(fence.Order{Action: fence.Promote, Member: "b", Token: 9})
 	order := fence.Order{Action: fence.Open, Member: "b", Token: 10}
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()

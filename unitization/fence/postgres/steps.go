@@ -35,7 +35,10 @@ func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 		if err := d.drain(ctx, step); err != nil {
 			return err
 		}
+	} else if step.Planned && step.Order.Action == fence.Fence {
+		d.awaitLastWrites(ctx, step)
 	}
+
 	if err := d.shut(ctx, step); err != nil {
 		return err
 	}
@@ -61,6 +64,8 @@ func (d *Driver) shortenRestart(ctx context.Context, step fence.Step) {
 
 // CatchUp implements fence.Database.
 func (d *Driver) CatchUp(ctx context.Context, step fence.Step) error {
+	d.prepareHandover(ctx, step)
+
 	want := step.Order.Position
 	if d.needsCopy() == nil {
 		if err := d.shut(ctx, step); err != nil {
@@ -245,6 +250,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	}
 	if err := d.forgetUnlogged(); err != nil {
 		return err
+	}
+	if !open {
+		d.endFirstSegment(ctx, step)
 	}
 	if err := d.writeToken(ctx, step); err != nil {
 		return fmt.Errorf("the server is open, but its token is not confirmed: %w", err)

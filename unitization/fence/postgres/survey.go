@@ -25,6 +25,8 @@ type survey struct {
 	version string
 	// checkpointed is the timeline of the last checkpoint.
 	checkpointed uint32
+	// history is the content of the newest history file.
+	history []byte
 	// diverged says that the member has WAL that its source lacks. It is set only for the driver's own member.
 	diverged bool
 }
@@ -32,49 +34,72 @@ type survey struct {
 // survey reads the state of a member. It takes the timeline from the newest segment, because SQL doesn't show the timeline that a standby replays.
 // Rule 30 of stores keeps the segments of other timelines away.
 func (d *Driver) survey(ctx context.Context, member fence.Member) (*survey, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*peerLimit)
+	ctx, cancel := withGrace(ctx, 2*peerLimit)
 	defer cancel()
+
 	var s *survey
 	err := d.with(ctx, member, func(conn *pgx.Conn) error {
 		s = &survey{member: member}
+
 		// The rows are read before the end, and the end before the segments. So each covers the one before it, although the member moves on.
-		var row opening
-		rows, _ := conn.Query(ctx, `SELECT token, timeline FROM pentad.token ORDER BY 1, 2`) // ForEachRow returns the error
-		_, err := pgx.ForEachRow(rows, []any{&row.token, &row.timeline}, func() error { s.openings = append(s.openings, row); return nil })
-		if err != nil {
-			return err
-		}
-		var system, segmentSize int64
-		err = conn.QueryRow(ctx, `SELECT NOT pg_is_in_recovery(), `+endOfLog+`, system_identifier, bytes_per_wal_segment, timeline_id,
-			(current_setting('server_version_num')::int / 10000)::text
-			FROM pg_control_system(), pg_control_init(), pg_control_checkpoint()`,
-		).Scan(&s.open, &s.end, &system, &segmentSize, &s.checkpointed, &s.version)
-		if err != nil {
-			return err
-		}
-		s.system, s.segmentSize = uint64(system), lsn(segmentSize)
-		var newest, oldest string
-		err = conn.QueryRow(ctx, `SELECT max(left(name, 8) COLLATE "C"), min(right(name, 16) COLLATE "C")
-			FROM pg_ls_dir('pg_wal', true, false) name WHERE name ~ '^[0-9A-F]{24}$'`).Scan(&newest, &oldest)
-		if err != nil {
-			return err
-		}
-		timeline, errTimeline := strconv.ParseUint(newest, 16, 32)
-		segment, errSegment := strconv.ParseUint(oldest, 16, 64)
-		if errTimeline != nil || errSegment != nil || segmentSize <= 0 {
-			return errors.New("the names or the size of its WAL segments are wrong")
-		}
-		s.oldest = lsn(segment>>32<<32) + lsn(uint32(segment))*s.segmentSize
-		history, err := readWALFile(ctx, conn, historyName(uint32(timeline)), 0, maxHistory)
-		if err == nil {
-			s.spans, err = parseHistory(uint32(timeline), string(history))
-		}
-		return err
+		// A batch takes one round trip.
+		var batch pgx.Batch
+		batch.Queue(`SELECT token, timeline FROM pentad.token ORDER BY 1, 2`).Query(s.readOpenings)
+		batch.Queue(controlSQL).QueryRow(s.readControl)
+		batch.Queue(segmentsSQL, maxHistory).QueryRow(s.readSegments)
+		return conn.SendBatch(ctx, &batch).Close()
 	})
 	if err != nil && member != self {
 		err = fmt.Errorf("ask %s at %s: %w", member.Name, member.Address, err)
 	}
 	return s, err
+}
+
+func (s *survey) readOpenings(rows pgx.Rows) error {
+	var row opening
+	_, err := pgx.ForEachRow(rows, []any{&row.token, &row.timeline}, func() error {
+		s.openings = append(s.openings, row)
+		return nil
+	})
+	return err
+}
+
+const controlSQL = `SELECT NOT pg_is_in_recovery(), ` + endOfLog + `, system_identifier, bytes_per_wal_segment, timeline_id,
+	(current_setting('server_version_num')::int / 10000)::text FROM pg_control_system(), pg_control_init(), pg_control_checkpoint()`
+
+func (s *survey) readControl(row pgx.Row) error {
+	var system, segmentSize int64
+	if err := row.Scan(&s.open, &s.end, &system, &segmentSize, &s.checkpointed, &s.version); err != nil {
+		return err
+	}
+	if segmentSize <= 0 {
+		return errors.New("the size of its WAL segments is wrong")
+	}
+
+	s.system, s.segmentSize = uint64(system), lsn(segmentSize)
+	return nil
+}
+
+// segmentsSQL returns the newest timeline with its history file, and the oldest segment.
+const segmentsSQL = `SELECT newest, oldest, pg_read_binary_file('` + walFolder + `/' || newest || '.history', 0, $1::bigint, true)
+	FROM (SELECT max(left(name, 8) COLLATE "C") newest, min(right(name, 16) COLLATE "C") oldest
+		FROM pg_ls_dir('` + walFolder + `', true, false) name WHERE name ~ '^[0-9A-F]{24}$') segments`
+
+func (s *survey) readSegments(row pgx.Row) (err error) {
+	var newest, oldest string
+	if err := row.Scan(&newest, &oldest, &s.history); err != nil {
+		return err
+	}
+
+	timeline, errTimeline := strconv.ParseUint(newest, 16, 32)
+	segment, errSegment := strconv.ParseUint(oldest, 16, 64)
+	if errTimeline != nil || errSegment != nil {
+		return errors.New("the names of its WAL segments are wrong")
+	}
+
+	s.oldest = lsn(segment>>32<<32) + lsn(uint32(segment))*s.segmentSize
+	s.spans, err = parseHistory(uint32(timeline), string(s.history))
+	return err
 }
 
 // readWALFile returns a part of a file in pg_wal, or nothing if the file is missing.
@@ -85,7 +110,7 @@ func readWALFile(ctx context.Context, conn *pgx.Conn, name string, offset, lengt
 
 // compare compares the WAL of two members between two places in one segment.
 func (d *Driver) compare(ctx context.Context, a, b *survey, from, to lsn) (comparison, error) {
-	ctx, cancel := context.WithTimeout(ctx, peerLimit)
+	ctx, cancel := withGrace(ctx, peerLimit)
 	defer cancel()
 	var read [2][]byte
 	for i, s := range []*survey{a, b} {
