@@ -4,6 +4,7 @@ package recoveryexplain
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -29,6 +30,15 @@ type Explanation struct {
 func Explain(ctx context.Context, c *client.Client, r *v1alpha1.Recovery) Explanation {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+
+	// In a disaster, each answer may wait for a dead server. So both are requested at once.
+	var asking sync.WaitGroup
+	var findings []answers.PlanFinding
+	var errReadiness error
+	if r.Status.Phase == v1alpha1.RecoveryPlanned && !r.Spec.Failback {
+		asking.Go(func() { findings, errReadiness = readiness(ctx, c, r.Spec.Plan) })
+	}
+
 	e, problems := Explanation{Recovery: r}, map[string][]string{}
 	found, err := c.Recoveries().Explain(ctx, r.Name)
 	for apierrors.IsNotFound(err) && backoff.Sleep(ctx, 50*time.Millisecond) { // this server may not have applied the creation yet
@@ -53,16 +63,25 @@ func Explain(ctx context.Context, c *client.Client, r *v1alpha1.Recovery) Explan
 			}
 		}
 	}
-	if r.Status.Phase == v1alpha1.RecoveryPlanned && !r.Spec.Failback {
-		if ready, err := c.RecoveryPlans().Explain(ctx, r.Spec.Plan); err != nil {
-			e.Details = append(e.Details, "the plan's readiness is unknown: "+err.Error())
-		} else {
-			e.Findings = slices.DeleteFunc(ready.Findings, func(f answers.PlanFinding) bool {
-				return f.Light == answers.Green || f.Light == answers.Yellow && slices.Contains([]string{"drill", "rto", "rpo", "calls"}, f.Check)
-			})
-		}
+
+	asking.Wait()
+	if errReadiness != nil {
+		e.Details = append(e.Details, "the plan's readiness is unknown: "+errReadiness.Error())
 	}
+	e.Findings = findings
 	return e
+}
+
+// readiness returns the findings of a plan that matter to the approver of a run.
+func readiness(ctx context.Context, c *client.Client, plan string) ([]answers.PlanFinding, error) {
+	ready, err := c.RecoveryPlans().Explain(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+
+	return slices.DeleteFunc(ready.Findings, func(f answers.PlanFinding) bool {
+		return f.Light == answers.Green || f.Light == answers.Yellow && slices.Contains([]string{"drill", "rto", "rpo", "calls"}, f.Check)
+	}), nil
 }
 
 // Moves returns the moves of all steps and the accepted risks, as one Switchover.
