@@ -31,8 +31,8 @@ type ClientConfig struct {
 	// Every is the time between requests. With 0, it is one second. Permits that are valid for a short time are requested more
 	// often.
 	Every time.Duration
-	// Timeout is how long the client waits for an answer before it ends the stream. With 0, it is 1.5 seconds. It is shorter for
-	// permits that are valid for a short time.
+	// Timeout is how long the client waits for an answer before it also tries new streams. With 0, it is 1.5 seconds. It is shorter
+	// for permits that are valid for a short time.
 	Timeout time.Duration
 	// Return is how long the client stays with a peer before it tries a preferred one again. With 0, it is ten seconds.
 	Return time.Duration
@@ -172,12 +172,19 @@ func (c *Client) Run(ctx context.Context) error {
 	}()
 
 	for ctx.Err() == nil {
-		for r := c.search(ctx); r != nil; {
-			nearer, err := c.serve(ctx, r.link, r.permit)
+		for r := c.search(ctx, nil); r != nil; {
+			l := r.link
+			nearer, err := c.serve(ctx, l, r.permit)
 			if err != nil && ctx.Err() == nil {
-				c.failed(r.link.index, r.link.session, err)
+				c.failed(l.index, l.session, err)
 			}
-			r = nearer
+
+			if errors.Is(err, errSilent) {
+				r = c.search(ctx, l)
+			} else {
+				l.close()
+				r = nearer
+			}
 		}
 	}
 	return nil

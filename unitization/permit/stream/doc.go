@@ -6,7 +6,8 @@
 // A [Client] is the holder's end of a stream. It sends a request once a second, and at once after a hint, after a call of Ask, or
 // when its holder has something to acknowledge. Only one request is in progress on a stream. The client uses the most preferred peer
 // that answers. If a peer fails, sends an invalid answer, or does not answer within Timeout, the client searches: it adds one peer
-// after the other without waiting for silent ones, retries each after 20 to 150 ms, and takes the first answer.
+// after the other without waiting for silent ones, retries each after 20 to 150 ms, and takes the first answer. The overdue
+// answer counts too, so a permit of 5 s outlasts a round trip of 2 s.
 //
 // The client returns to a preferred peer only after that peer has given a permit. If a peer
 // answers without a right, as a relay without connection does, the client stays with it for some time, longer each time. Otherwise

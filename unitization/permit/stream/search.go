@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/process/peering"
+	"pentad.dev/pentad/unitization/permit/permitpb"
 )
 
 // peerState is what a client remembers about a peer until it gets the next permit.
@@ -55,7 +56,28 @@ type attempt struct {
 // search returns the first peer that answers, or nil if ctx ends. It adds the next peer when a first attempt fails, or
 // after a quarter of Timeout. Each peer is retried independently of the others. So a dead region can't keep the client
 // from a near server that has only waited for an election.
-func (c *Client) search(ctx context.Context) *reached {
+//
+// slow is a link whose answer is overdue, or nil. That answer still counts if it comes first: over a slow network, a new
+// stream needs several round trips. search closes the link otherwise.
+func (c *Client) search(ctx context.Context, slow *link) (found *reached) {
+	var late <-chan *permitpb.HoldResponse
+	if slow != nil {
+		// New streams to its peer get another connection, because this one may be dead.
+		conn := c.conns[slow.index]
+		c.conns[slow.index], late = nil, slow.in
+
+		defer func() { // it runs after all attempts have ended
+			if found != nil && found.link == slow {
+				c.disconnect(slow.index)
+				c.conns[slow.index] = conn
+				return
+			}
+			slow.cancel()
+			_ = conn.Close()
+			<-slow.ended
+		}()
+	}
+
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -93,6 +115,14 @@ func (c *Client) search(ctx context.Context) *reached {
 				start(waiting[0], 0)
 				waiting = waiting[1:]
 				next.Reset(c.cfg.Timeout / 4)
+			}
+
+		case m := <-late:
+			if m.GetAnswer() == nil {
+				continue
+			}
+			if p, err := slow.asker.Take(m.GetAnswer(), slow.clock.Now()); err == nil && p.Left(slow.clock.Now()) > 0 {
+				return &reached{slow, p}
 			}
 
 		case a := <-results:

@@ -40,9 +40,8 @@ type service struct {
 }
 
 // serve sends requests over a link. It returns an error if the link breaks, a more preferred peer if one has given a permit, and
-// neither if ctx ends. It always closes the link.
+// neither if ctx ends. It leaves the link open.
 func (c *Client) serve(ctx context.Context, l *link, p *permit.Permit) (*reached, error) {
-	defer l.close()
 	s := &service{c: c, link: l, due: idle(), late: idle(), empty: idle()}
 	defer func() { s.due.Stop(); s.late.Stop(); s.empty.Stop() }()
 	trial := c.tryNearer(ctx, l.index)
