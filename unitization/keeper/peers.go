@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,11 +15,13 @@ import (
 	"pentad.dev/pentad/unitization/keeper/link"
 )
 
-// peerEvery is the pause between two calls of another member, and peerLimit how long a call waits for an answer.
+// peerEvery is the time between two calls of another member, and peerLimit how long its database may take to answer.
 const (
 	peerEvery = 500 * time.Millisecond
 	peerLimit = 2 * time.Second
 )
+
+var errNoAnswer = errors.New("it has not answered")
 
 // peerClient is the part of a link.Client that one keeper uses to call another.
 type peerClient interface {
@@ -30,6 +33,9 @@ type peerClient interface {
 type peer struct {
 	fence.Member
 	keeper, database silence
+	// answered is the time of its keeper's last answer, and roundTrip how long that call took.
+	answered  time.Time
+	roundTrip time.Duration
 	// promises says that its keeper has accepted a recent call. Otherwise problem says why not.
 	promises bool
 	problem  error
@@ -64,7 +70,7 @@ func (m *member) watchPeers(ctx context.Context) {
 		var callers sync.WaitGroup
 		var peers []*peer
 		for _, other := range list {
-			p := &peer{Member: other, problem: errors.New("it has not answered yet")}
+			p := &peer{Member: other, problem: errNoAnswer}
 			peers = append(peers, p)
 			callers.Go(func() { m.callKeeper(calling, p) })
 			callers.Go(func() { m.callDatabase(calling, p) })
@@ -89,6 +95,8 @@ func (m *member) peerList() ([]fence.Member, <-chan struct{}) {
 }
 
 // callKeeper pings another keeper. While the permits of an open primary are late, it asks for promises instead.
+//
+// Calls overlap, and each waits for as long as its promise would last. So promises renew each other over a slow link too.
 func (m *member) callKeeper(ctx context.Context, p *peer) {
 	client, err := m.dialPeer(p.Member)
 	if err != nil {
@@ -97,31 +105,51 @@ func (m *member) callKeeper(ctx context.Context, p *peer) {
 	}
 	defer client.Close()
 
+	var calls sync.WaitGroup
+	defer calls.Wait()
+
 	for ctx.Err() == nil {
+		// The answer must arrive before the permit ends, so a slow member is asked earlier.
 		token, in, wanted := m.permits.promiseDue(p.Member)
+		m.change(func() { in -= max(p.roundTrip, p.keeper.lasted) })
 		asks := wanted && in <= 0
 
-		began, asked := time.Now(), m.permits.clock.Now()
-		call, cancel := context.WithTimeout(ctx, peerLimit)
-		err := client.Promise(call, token, !asks)
-		cancel()
-
-		if asks && err == nil {
-			m.permits.promised(p.Member, token, asked)
-		}
-		m.change(func() {
-			refused := errors.Is(err, link.ErrRefused)
-			p.keeper.note(err == nil || refused, began, time.Now())
-			p.problem = err
-			p.promises = err == nil || p.promises && !refused && p.keeper.lasted < fence.PromiseLasts
-		})
+		began := time.Now()
+		calls.Go(func() { m.callOnce(ctx, client, p, token, asks) })
 
 		pause := peerEvery
 		if wanted && !asks {
-			pause = min(pause, in-time.Since(began))
+			pause = min(pause, in)
 		}
 		backoff.Sleep(ctx, pause)
+
+		m.change(func() {
+			p.keeper.note(!p.answered.Before(began), began, time.Now())
+			if p.keeper.lasted >= fence.PromiseLasts {
+				p.promises, p.problem = false, cmp.Or(p.problem, errNoAnswer)
+			}
+		})
 	}
+}
+
+// callOnce pings another keeper, or asks it for a promise under a token.
+func (m *member) callOnce(ctx context.Context, client peerClient, p *peer, token uint64, asks bool) {
+	ctx, cancel := context.WithTimeout(ctx, fence.PromiseLasts)
+	defer cancel()
+
+	began, asked := time.Now(), m.permits.clock.Now()
+	err := client.Promise(ctx, token, !asks)
+	if asks && err == nil {
+		m.permits.promised(p.Member, token, asked)
+	}
+
+	m.change(func() {
+		p.problem = err
+		if err == nil || errors.Is(err, link.ErrRefused) {
+			p.answered, p.roundTrip = time.Now(), time.Since(began)
+			p.keeper, p.promises = silence{}, err == nil
+		}
+	})
 }
 
 // callDatabase pings the database of another member while a failover depends on it.

@@ -135,7 +135,9 @@ func (p *permits) promised(from fence.Member, token uint64, asked permit.Instant
 
 	now := time.Now() // read first, so that a pause of this process makes the end earlier
 	end := now.Add(fence.PromiseLasts - p.clock.Now().Sub(asked))
-	p.promises.ends[from] = end
+	if end.After(p.promises.ends[from]) { // answers may overtake each other
+		p.promises.ends[from] = end
+	}
 
 	for _, other := range p.promises.from {
 		if theirs := p.promises.ends[other]; theirs.Before(end) && !p.broken.onePromise.Active() {
