@@ -17,6 +17,8 @@ type Outages struct {
 	// Vacant names the services without units in which the server has seen no instance for an hour, or never. List has them only if callers
 	// report failures.
 	Vacant []string `json:"vacant,omitempty"`
+	// Unseen describes the former primaries of stores that are taken for closed, although nobody has seen them since a Disaster.
+	Unseen []string `json:"unseen,omitempty"`
 	// CallsUnknown says why the reports of callers are incomplete. List may then lack failing calls.
 	CallsUnknown string `json:"callsUnknown,omitempty"`
 	// List has the outages of Unitizations first, then those of Stores, then those of services.

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,7 +23,12 @@ func (m machine) restartByHand() (stop func()) {
 
 	m.powerOff(m.center)
 	m.must(os.RemoveAll(m.dir + "/data/standby.signal"))
-	ended := m.startIn(m.dir, m.command...)
+
+	command := m.command
+	if !m.postgres {
+		command = append(slices.Clone(command), "--read-only=0")
+	}
+	ended := m.startIn(m.dir, command...)
 	m.succeeds("the primary runs by hand", func() error { return m.exec(m.center, patience, "INSERT INTO notes VALUES (1)") })
 
 	return func() {
@@ -108,6 +114,7 @@ func TestAStoreIsDegradedWhileASettingUndoesItsOrder(t *testing.T) {
 		}
 	}
 
+	p.maintenance("have confirmed", "begin pair --member sh-a") // otherwise the keeper puts the setting back
 	waitFor("''")
 	p.until("the store is degraded", func() bool { return p.object().Status.Degraded != "" })
 	out, err := p.run(strings.Fields("store move pair --to hz-a --mode Disaster --without-standby")...)
@@ -116,5 +123,6 @@ func TestAStoreIsDegradedWhileASettingUndoesItsOrder(t *testing.T) {
 	}
 
 	waitFor("'*'")
+	p.maintenance("is in charge", "end pair")
 	p.awaitGuarantee()
 }

@@ -42,9 +42,10 @@ func ObservedCommits(e Evidence) switchover.MemberObserved {
 		return o
 	}
 
-	// The driver mysql turns semi-sync on by itself, and its check is also red while commits wait in vain.
+	// The check replication of the driver mysql is also red while commits wait in vain.
 	red := isRed(c.primary.Findings, fence.CheckReplication)
-	o.Alone = red && e.Store.Spec.Driver() == v1alpha1.DriverPostgres
+	_, wasAlone := c.primary.reports(fence.CheckAlone)
+	o.Alone = wasAlone || red && e.Store.Spec.Driver() == v1alpha1.DriverPostgres
 	o.Waits = !red && len(c.following()) >= e.Store.Spec.AcknowledgementsNeeded()
 	return o
 }

@@ -133,6 +133,9 @@ func (c checker) redForFailover(target string, alone bool) *answers.StoreCheck {
 		if judged && c.lossless() && isRed(m.Findings, fence.CheckReplication) {
 			return &answers.StoreCheck{Member: m.Center, Name: fence.CheckReplication}
 		}
+		if _, wasAlone := notGreenCheck(m.Findings, fence.CheckAlone); wasAlone && m.Center == c.primary.Center {
+			return &answers.StoreCheck{Member: m.Center, Name: fence.CheckAlone} // the log may have missed it
+		}
 		if m.Center != c.primary.Center && m.up() && isRed(m.Findings, fence.CheckErrant) {
 			return &answers.StoreCheck{Member: m.Center, Name: fence.CheckErrant}
 		}

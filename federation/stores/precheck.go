@@ -17,6 +17,7 @@ var hitByDisaster = []string{fence.CheckRole, fence.CheckReplication, fence.Chec
 var plannedOnly = []string{
 	fence.CheckErrant, fence.CheckConflicts, fence.CheckArchive, fence.CheckUnlogged, fence.CheckSlots, fence.CheckConnections, fence.CheckEvents,
 	fence.CheckFilters, fence.CheckRestart, fence.CheckMaintenance, fence.CheckForeign, checkEqual,
+	fence.CheckStart, fence.CheckAlone,
 }
 
 // ofAnyMember has the checks that refuse a planned switchover at every member. The target catches up from the member with the highest position,

@@ -19,7 +19,8 @@ func State(e Evidence) answers.Store {
 		State: string(s.Status.State), Primary: s.Status.Primary, Token: s.Status.Token, Switchover: s.Status.Switchover, Degraded: s.Status.Degraded,
 	}
 	if s.Spec.HasKeepers() {
-		state.Checks = sorted(append(failoverCheck(s), checker{Evidence: e, primary: e.member(s.Status.Primary)}.standingChecks()...))
+		c := checker{Evidence: e, primary: e.member(s.Status.Primary)}
+		state.Checks = sorted(slices.Concat(failoverCheck(s), c.redWhileHanging(c.standingChecks()), c.unseen()))
 		state.Light = worst(state.Checks)
 	}
 	for _, m := range e.Members {

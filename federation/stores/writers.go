@@ -66,10 +66,36 @@ func ObservedKeeper(e Evidence) switchover.MemberObserved {
 	finding, _ := c.unkept()
 	_, failed := c.primary.reports(fence.CheckFailed) // the keeper could not start its server beside the other one
 
+	// Nobody would notice a start by hand behind a cut (STORE-64).
+	startsOpen := c.primary.current() && isRed(c.primary.Findings, fence.CheckStart)
+
 	o := aboutPrimary(e.Store)
-	o.Unkept = finding != "" && e.Store.Spec.HoldsPermit
-	o.Kept = c.primary.state() == answers.MemberOpen && c.obeys(c.primary) && !failed
+	o.Unkept = (finding != "" || startsOpen) && e.Store.Spec.HoldsPermit
+	o.Kept = c.primary.state() == answers.MemberOpen && c.obeys(c.primary) && !failed && !startsOpen
 	return o
+}
+
+// Unseen describes each former primary that is taken for closed, although it has not reported since its Disaster.
+func Unseen(e Evidence) (all []string) {
+	for _, m := range e.Moves {
+		old := e.member(m.Primary)
+		replaced := m.Spec.Mode == v1alpha1.SwitchoverDisaster && m.changedPrimary() && m.Primary != e.Store.Status.Primary
+		if !replaced || old.Center == "" || old.up() || !e.Store.Spec.HasKeepers() || !Measure(e, m).LossUnknown {
+			continue
+		}
+
+		all = append(all, "the former primary in "+m.Primary+" has not been seen since switchover "+m.Name+
+			", so Pentad would not know if somebody had opened it by hand")
+	}
+	return all
+}
+
+// unseen returns a yellow check for each result of Unseen.
+func (c checker) unseen() (all []answers.StoreCheck) {
+	for _, finding := range Unseen(c.Evidence) {
+		all = append(all, check("", checkWriters, answers.Yellow, finding, "start its database only through its keeper"))
+	}
+	return all
 }
 
 // outlivesProof returns a red check if a Disaster would take an old primary for closed that is seen to accept writes.

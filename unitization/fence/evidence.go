@@ -22,7 +22,7 @@ const (
 	CheckFolder      = "folder"      // the server uses the configured data folder
 	CheckRole        = "role"        // the member is open only if the order says so, and otherwise follows the primary
 	CheckReplication = "replication" // the database acknowledges writes as the Store declares
-	CheckCommits     = "commits"     // present only while commits hang; yellow, because the remedy may be a switchover
+	CheckCommits     = "commits"     // present only while commits hang; yellow in a precheck, because the remedy may be a switchover
 	CheckLag         = "lag"         // how far the member is behind
 	CheckSessions    = "sessions"    // the sessions that a fence would end
 	CheckDisk        = "disk"        // free space for the data folder

@@ -26,6 +26,7 @@ var ErrInconclusive = errors.New("that is no sign of a failed server")
 type Prober interface {
 	// Ping runs a query that takes no lock. It gives another member up after 2 s of silence. The zero Member stands for
 	// the driver's own server, which gets a new connection each time, because a hung PostgreSQL still serves old ones.
+	// That probe also fails if the server's own views show that it can't write its log.
 	Ping(context.Context, Member) error
 	// Directories returns the directories in which commits write.
 	Directories() []string

@@ -80,7 +80,7 @@ func (m *member) Findings(context.Context) (fence.Findings, error) {
 	f := fence.Findings{Evidence: m.evidence, Time: m.inspected, Moves: moves}
 	f.Checks = append(slices.Clone(f.Checks), m.orderCheck(now))
 	f.Checks = append(f.Checks, m.maintenanceChecks()...)
-	f.Checks = slices.Concat(f.Checks, m.healthChecks(), peerChecks(m.core.task, m.peers))
+	f.Checks = slices.Concat(f.Checks, m.healthChecks(), m.driftChecks(), peerChecks(m.core.task, m.peers))
 	add := func(name string, light fence.Light, finding, remedy string) {
 		f.Checks = append(f.Checks, fence.Check{Name: name, Light: light, Finding: finding, Remedy: remedy})
 	}

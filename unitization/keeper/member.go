@@ -100,6 +100,7 @@ type member struct {
 	// promised is the time of the member's last promise.
 	promised permit.Instant
 	health   health
+	drift    drift
 	// asideUntil is the time until which a failed primary reports no fence.
 	asideUntil time.Time
 }
@@ -326,6 +327,7 @@ func (m *member) watch(ctx context.Context) {
 		case <-time.After(lookEvery):
 			_, _, _ = m.look(ctx) // the check "server" shows why a database doesn't answer
 			m.lookOutside(ctx)
+			m.lookForDrift(ctx)
 		}
 	}
 }

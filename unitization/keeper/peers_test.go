@@ -28,8 +28,9 @@ func (distantPeer) Close() {}
 // callPeer opens a primary with its last permit from the servers, and lets it call one other member.
 func callPeer(t *testing.T, roundTrip time.Duration) (*member, *peer) {
 	p := &peer{Member: fence.Member{Name: "b"}}
+	clock := &life{born: time.Now()}
 	m := &member{
-		permits:  &permits{store: "orders", self: "a", timer: &lastDeadline{}, clock: &life{born: time.Now()}, log: slog.New(slog.DiscardHandler)},
+		permits:  &permits{store: "orders", self: "a", timer: &lastDeadline{}, clock: clock, log: slog.New(slog.DiscardHandler)},
 		dialPeer: func(fence.Member) (peerClient, error) { return distantPeer{roundTrip}, nil },
 	}
 

@@ -22,7 +22,7 @@ const (
 )
 
 var (
-	errHangs     = errors.New("it answered no new connection")
+	errHangs     = errors.New("it answered no new connection, or wrote no log")
 	errDiskHangs = errors.New("a write doesn't return")
 )
 
@@ -85,7 +85,7 @@ func (m *member) noteProbe(err error, began time.Time) bool {
 
 // restartHung ends a hung server, and the worker then starts it again. The fuse kills it if it ignores its signal.
 func (m *member) restartHung(ctx context.Context) {
-	m.log.Error("the server answers no new connection, so the keeper restarts it")
+	m.log.Error("the server answers no new connection or writes no log, so the keeper restarts it")
 	m.change(func() {
 		m.noteFault(errHangs)
 		if m.job != nil && m.job.yields {

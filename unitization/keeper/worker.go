@@ -73,6 +73,7 @@ func (m *member) next(now time.Time) (do func(context.Context), wait time.Durati
 	}{
 		{down && m.core.mayStart(), m.restart.next, m.start},
 		{m.core.task != nil && !m.core.holds && m.mayStep(), m.retry.next, m.attempt},
+		{m.mustMend(), m.drift.next, m.mend},
 		{m.core.mark != m.stored, m.resave.next, m.save},
 		{m.core.holds && m.pause.tries > 0 && m.pause.order == m.core.task.Order, m.pause.next, m.readPause},
 	} {

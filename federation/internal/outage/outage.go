@@ -26,6 +26,9 @@ const (
 	electedWithin = 3 * time.Second
 	// reportedFor is how long reports may include the failures of an outage that has ended, with the default interval of reports.
 	reportedFor = 15 * time.Second
+	// confirmedWithin is how long an outage may have been Unknown, and still count as the beginning of a certain one. An agent
+	// may be silent for hours beside a database that works.
+	confirmedWithin = time.Minute
 )
 
 // Facts is what a server knows at one time.
@@ -57,6 +60,8 @@ type Facts struct {
 // Watcher remembers when each outage began. The zero value is ready to use. It is not safe for concurrent use.
 type Watcher struct {
 	since map[subject]time.Time
+	// certain says whether the outages of the last look were more than Unknown.
+	certain map[subject]bool
 	// stopped has, by unit, the last time at which a known cause stopped its writes.
 	stopped   map[string]time.Time
 	vacancies vacancies
@@ -71,7 +76,7 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 		found.Unitizations++
 	}
 	if facts.Up < silentAfter || facts.Services == nil {
-		w.since, found.Unknown = nil, "it has only just begun to listen: ask again in 5 s"
+		w.since, w.certain, found.Unknown = nil, nil, "it has only just begun to listen: ask again in 5 s"
 		return found
 	}
 	f := newFinder(facts)
@@ -82,19 +87,32 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 		w.since = recorded(facts.Declared)
 	}
 	found.Vacant = w.vacancies.settled(f.Services, f.Now)
+	found.Unseen = f.unseen()
 	ofStores := f.ofStores()
-	since := map[subject]time.Time{}
+	since, certain := map[subject]time.Time{}, map[subject]bool{}
 	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant), f.ofGateways())
 	w.doubtOldFailures(all, f.Now)
 	for _, o := range all {
 		key := subject{o.Kind, o.Name, o.Unit}
-		o.Since = earliest(f.Now, o.Since, w.since[key], w.since[subject{o.Kind, o.Name, ""}])
-		since[key] = earliest(o.Since, since[key])
+		o.Since = earliest(w.inherited(o, f.Now), o.Since)
+		since[key], certain[key] = earliest(o.Since, since[key]), certain[key] || !o.Unknown
 		o.Since = o.Since.UTC().Truncate(time.Second)
 		found.List = append(found.List, o)
 	}
-	w.since = since
+	w.since, w.certain = since, certain
 	return found
+}
+
+// inherited returns when the trouble of the last look began, if the outage continues it. Otherwise it returns now.
+func (w *Watcher) inherited(o answers.Outage, now time.Time) time.Time {
+	began := now
+	for _, key := range []subject{{o.Kind, o.Name, o.Unit}, {o.Kind, o.Name, ""}} {
+		wasCertain, looked := w.certain[key]
+		if onlyDoubted := looked && !wasCertain; o.Unknown || !onlyDoubted || now.Sub(w.since[key]) <= confirmedWithin {
+			began = earliest(began, w.since[key])
+		}
+	}
+	return began
 }
 
 // doubtOldFailures marks a unit's failing calls as Unknown while the reports still cover an outage whose cause has gone.

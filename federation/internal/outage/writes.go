@@ -21,6 +21,16 @@ func (f *finder) ofStores() (all []answers.Outage) {
 	return all
 }
 
+// unseen returns the former primaries of which no outage can say anything.
+func (f *finder) unseen() (all []string) {
+	for _, e := range f.Stores {
+		for _, finding := range stores.Unseen(e) {
+			all = append(all, "store "+e.Store.Name+": "+finding)
+		}
+	}
+	return all
+}
+
 func (f *finder) ofStore(e stores.Evidence) *answers.Outage {
 	s := e.Store
 	at := slices.IndexFunc(s.Spec.Members, func(m v1alpha1.StoreMember) bool { return m.Center == s.Status.Primary })

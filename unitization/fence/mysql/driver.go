@@ -45,6 +45,8 @@ type Driver struct {
 	progress              atomic.Pointer[progress]
 	turnLimit             time.Duration
 	relay                 family.RelayMeter
+	stalls                family.StallMeter
+	ownStart              ownStart
 	lag                   lagMeter
 	logins                family.Logins
 }

@@ -51,6 +51,8 @@ type facts struct {
 	// entrance and discarded are the findings of CheckEntrance and RelayMeter.
 	entrance, discarded []fence.Check
 	staleLogin          bool
+	// hangs has the checks commits and stall, while they apply.
+	hangs []fence.Check
 	// primary is the member that this one should follow. It is nil if there is none.
 	primary *peer
 	// others are the members that were asked.
@@ -69,6 +71,8 @@ type facts struct {
 
 // Inspect implements fence.Database.
 func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
+	start := d.checkStart(ctx, task)
+
 	ctx, cancel := deadpeer.WithIdleTimeout(ctx, inspectLimit)
 	defer cancel()
 	f, err := d.gather(ctx, task)
@@ -82,7 +86,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 	instance := sha256.Sum256(fmt.Append(nil, f.variables["hostname"], "\x00", f.variables["server_id"], "\x00", f.variables["datadir"]))
 	major, minor, _ := parseVersion(f.variables["version"])
 	return fence.Evidence{
-		Checks:  slices.Concat(f.checks(), f.logins, f.seenOpen()),
+		Checks:  slices.Concat(f.checks(), f.logins, f.seenOpen(), f.hangs, []fence.Check{start}),
 		Version: fmt.Sprintf("%d.%d", major, minor), Lineage: f.own.lineage, Instance: fmt.Sprintf("%x", instance[:8]),
 		Lag: f.lag, LagBytes: f.lagBytes, Settings: f.shared(), Admission: f.admission(),
 	}
@@ -134,6 +138,7 @@ func (d *Driver) gather(ctx context.Context, task fence.Task) (*facts, error) {
 	if f.status, err = s.named(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"); err != nil {
 		return nil, err
 	}
+	f.hangs = d.stalls.Observe(time.Now(), f.status, "rpl_semi_sync_master_")
 	if f.grants, err = s.column(ctx, "SHOW GRANTS"); err != nil {
 		return nil, err
 	}
@@ -251,6 +256,7 @@ func (f *facts) readSessions(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	f.hangs = append(f.hangs, family.CheckStall(all)...)
 	for _, process := range all {
 		if isApplication(process, f.user) {
 			f.sessions++

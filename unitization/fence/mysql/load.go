@@ -117,7 +117,7 @@ func (r *run) startLoader(ctx context.Context, private, socket string) (stop fun
 	server := r.program(ctx, r.site.Command[0], slices.Concat(r.site.Command[1:], apart, []string{
 		"--socket=" + socket, "--pid-file=" + filepath.Join(private, "pid"), "--secure-file-priv=" + private, "--skip-networking",
 		"--skip-slave-start", "--event-scheduler=OFF", "--rpl-semi-sync-master-enabled=0", "--general-log=0", "--slow-query-log=0",
-		"--innodb-flush-log-at-trx-commit=0", "--max-allowed-packet=1G",
+		"--innodb-flush-log-at-trx-commit=0", "--max-allowed-packet=1G", "--read-only=0",
 	})...)
 	if err := server.Start(); err != nil {
 		return nil, err

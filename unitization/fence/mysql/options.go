@@ -41,7 +41,8 @@ func (d *Driver) startGuards(ctx context.Context) (args []string) {
 func (d *Driver) readOptions(ctx context.Context) (options, error) {
 	ctx, cancel := context.WithTimeout(ctx, optionsLimit)
 	defer cancel()
-	cmd := family.Command(ctx, nil, d.site.Command[0], slices.Concat(d.site.Command[1:], []string{
+	args := slices.DeleteFunc(slices.Clone(d.site.Command[1:]), readOnlyArgument.MatchString)
+	cmd := family.Command(ctx, nil, d.site.Command[0], slices.Concat(args, []string{
 		"--datadir=" + d.site.Folder, "--aria-log-dir-path=" + d.site.Folder, "--skip-log-bin", "--help", "--verbose",
 	})...)
 	out, err := cmd.Output()
@@ -49,6 +50,7 @@ func (d *Driver) readOptions(ctx context.Context) (options, error) {
 	if !ok {
 		return configured, errors.Join(err, errors.New("its output has no table of options"))
 	}
+	d.ownStart.note(string(out))
 	return configured, nil // the status may be an error for the options of plugins that only the real data directory names
 }
 

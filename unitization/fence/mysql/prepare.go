@@ -73,7 +73,7 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 		launch.Args = append(launch.Args, "--skip-networking")
 	}
 	if d.faults.startOpen.Active() {
-		launch.Args = launch.Args[1:]
+		launch.Args[0] = "--read-only=0"
 	}
 	d.startedClosed.Store(true)
 	d.opened.Store(false)

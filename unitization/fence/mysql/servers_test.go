@@ -338,7 +338,7 @@ func TestAnExistingDatabaseIsAdoptedAsTheManualSays(t *testing.T) {
 	var plain []*conformance.Server
 	for _, m := range g.local.Members {
 		server := &conformance.Server{Command: m.Command, Log: filepath.Join(m.Folder, "server.log"), Prepare: func(context.Context) (fence.Launch, error) {
-			return fence.Launch{Args: []string{"--skip-slave-start"}, Halt: syscall.SIGKILL}, nil
+			return fence.Launch{Args: []string{"--skip-slave-start", "--read-only=0"}, Halt: syscall.SIGKILL}, nil
 		}}
 		g.Must(server.Start(ctx))
 		t.Cleanup(func() { _ = server.Halt(context.Background()) })

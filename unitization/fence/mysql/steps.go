@@ -298,8 +298,7 @@ func (r *run) takeOver(ctx context.Context, before notes) error {
 // reports that the Store differs.
 func (r *run) setWaiting(ctx context.Context, before notes) error {
 	if r.Acknowledgements > 0 {
-		return r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_master_timeout = ?, GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, "+
-			"GLOBAL rpl_semi_sync_master_wait_no_slave = 1, GLOBAL rpl_semi_sync_master_enabled = 1", int64(noTimeLimit))
+		return r.db.startWaiting(ctx)
 	}
 	if r.Order.Token != 0 || before.Primary != nil && before.Primary.Synchronous {
 		return r.db.exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = 0")

@@ -52,6 +52,8 @@ type facts struct {
 	// Flushed is the end of a primary's WAL. Acknowledged has the positions of its synchronous standbys, the highest first.
 	Flushed      uint64
 	Acknowledged []uint64
+	// Stuck is the result of stuckSQL.
+	Stuck uint64
 	// Sender is "host port" of the server that a standby streams from.
 	Sender      string
 	Tablespaces int

@@ -31,6 +31,7 @@ type Driver struct {
 	unlogged unloggedMeter
 	trials   trials
 	stalls   stallMeter
+	flushes  flushMeter
 	logins   hba.Checker
 	// repairs runs repairArchive. loaded is archiver.Loaded at the last reading of restore_command.
 	repairs  background

@@ -69,6 +69,7 @@ const factsSQL = `SELECT json_build_object(
 'Voters', (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state <> 'async'),
 'Flushed', CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END,
 'Acknowledged', ` + acknowledgedSQL + `,
+'Stuck', ` + stuckSQL + `,
 'Sender', (SELECT sender_host || ' ' || sender_port FROM pg_stat_wal_receiver WHERE status = 'streaming'),
 'Tablespaces', (SELECT count(*) - 2 FROM pg_tablespace))`
 
@@ -96,6 +97,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) (evidence fence.E
 		evidence.Admission = fence.Admission{Known: true, RefusesReads: err.Error(), RefusesWrites: err.Error()}
 	}
 	add(d.stalls.observe(time.Now(), f)...)
+	add(d.flushes.check(time.Now(), f.Stuck)...)
 	if add(checkServer(evidence.Version, err)); err != nil {
 		return evidence
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/unitization/fence"
@@ -24,7 +25,7 @@ func (d *Driver) Ping(ctx context.Context, member fence.Member) error {
 	}
 
 	err := d.ping(ctx, member)
-	if err != nil && !deadpeer.NoAnswer(err) {
+	if err != nil && !deadpeer.NoAnswer(err) && !errors.Is(err, errWALHangs) {
 		return fmt.Errorf("%w: %w", err, fence.ErrInconclusive)
 	}
 	return err
@@ -43,8 +44,14 @@ func (d *Driver) ping(ctx context.Context, member fence.Member) error {
 	}
 	defer hangUp(conn)
 
-	_, err = conn.Exec(ctx, "SELECT")
-	return err
+	var stuck uint64
+	if err := conn.QueryRow(ctx, "SELECT ("+stuckSQL+")::bigint").Scan(&stuck); err != nil {
+		return err
+	}
+	if d.flushes.observe(time.Now(), stuck) > 0 {
+		return errWALHangs
+	}
+	return nil
 }
 
 // Directories implements fence.Prober.

@@ -24,6 +24,9 @@ func writeOutages(out io.Writer, found answers.Outages, now time.Time) {
 	writeOutageGroup(out, "USERS CAN'T WRITE", users.Down, now)
 	writeOutageGroup(out, "UNKNOWN whether users can write", users.Unknown, now)
 	writeOutageGroup(out, "SERVICES IN TROUBLE", users.Services, now)
+	for _, unseen := range found.Unseen {
+		plain.Line(out, "%s", unseen)
+	}
 	if len(found.Vacant) > 0 {
 		plain.Line(out, "services without any instance: %s", plain.Few(found.Vacant, shownLeft))
 	}

@@ -177,6 +177,7 @@ key-buffer-size = 64K
 `
 
 const mariaDBSettings = `binlog-format = ROW
+read-only
 debug-no-sync
 innodb-flush-method = fsync
 innodb-log-file-size = 4M

@@ -45,6 +45,7 @@ type Driver struct {
 	// probing says that Prepare runs a private server in the data directory.
 	probing atomic.Bool
 	relay   family.RelayMeter
+	stalls  family.StallMeter
 	lag     family.LagMeter[set]
 	logins  family.Logins
 }

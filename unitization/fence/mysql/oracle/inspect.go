@@ -32,6 +32,8 @@ type facts struct {
 	// entrance and discarded are the findings of CheckEntrance and RelayMeter.
 	entrance, discarded []fence.Check
 	staleLogin          bool
+	// hangs has the checks commits and stall, while they apply.
+	hangs []fence.Check
 	// backupLocks are the granted locks that stop replication. unfinished is the result of Driver.unfinished.
 	backupLocks, unfinished []string
 	// readmits says that the last of those transactions has ended, and Follow has not admitted applications yet.
@@ -75,7 +77,7 @@ func (d *Driver) Inspect(ctx context.Context, task fence.Task) fence.Evidence {
 		Lineage: f.own.lineage, Instance: f.own.uuid, Lag: f.lag, LagBytes: f.lagBytes, Settings: map[string]string{},
 		Admission: family.Admission(f.variables, f.variables["offline_mode"] == "ON"),
 	}
-	evidence.Checks = slices.Concat(evidence.Checks, f.logins, f.seenOpen())
+	evidence.Checks = slices.Concat(evidence.Checks, f.logins, f.seenOpen(), f.hangs, []fence.Check{d.checkStart(f)})
 	if f.blocksCopy {
 		evidence.Checks = append(evidence.Checks, family.Yellow(fence.CheckCopy, "Wait for the copy, or bring another replica back.",
 			"No replica can acknowledge writes, and waiting commits would block a member's copy. So the primary closes until the copy has ended."))
@@ -132,6 +134,7 @@ func (d *Driver) gather(ctx context.Context, f *facts) error {
 			f.blocked = max(f.blocked, number(p["Time"]))
 		}
 	}
+	f.hangs = append(d.stalls.Observe(time.Now(), f.status, "rpl_semi_sync_source_"), family.CheckStall(sessions)...)
 	n, err3 := d.notes()
 	f.unfinished, err = d.unfinished(ctx, s)
 	f.readmits = len(n.Prepared) > 0 && len(f.unfinished) == 0

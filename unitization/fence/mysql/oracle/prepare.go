@@ -3,14 +3,11 @@ package oracle
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
@@ -40,7 +37,7 @@ func (d *Driver) Prepare(ctx context.Context) (fence.Launch, error) {
 	if pid := family.LockHolder(dir); pid != 0 {
 		return launch, fmt.Errorf("dataDir: %q is in use by process %d: stop and disable the service that starts MySQL without the keeper", dir, pid)
 	}
-	for _, part := range []func() error{d.placeCopy, d.checkFolder, d.unpersist} {
+	for _, part := range []func() error{d.placeCopy, d.checkFolder, d.tryPersistClosed} {
 		if err := part(); err != nil {
 			return launch, err
 		}
@@ -116,45 +113,4 @@ func (d *Driver) checkFolder() error {
 			dir, fence.ErrNoData)
 	}
 	return fmt.Errorf("dataDir: %q has no file mysql.ibd, but the command starts MySQL: correct one of them, or empty the directory to get a copy", dir)
-}
-
-// unpersist removes the forced settings from the file of SET PERSIST, which overrides the command line.
-func (d *Driver) unpersist() error {
-	file := filepath.Join(d.config.DataDir, "mysqld-auto.cnf")
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	if len(text) > 0 && !json.Valid(text) {
-		return fmt.Errorf("%s is not valid JSON: repair or remove it", file)
-	}
-	text, removed := withoutForced(text, 3)
-	if len(removed) == 0 {
-		return nil
-	}
-	d.site.Log.Warn("removing persisted settings that only the keeper may set", "file", file, "settings", removed)
-	return process.ReplaceFile(file, text, 0o640)
-}
-
-// withoutForced removes the forced settings, also under their old names, from the first levels of a JSON object.
-func withoutForced(text []byte, levels int) (_ []byte, removed []string) {
-	var object map[string]json.RawMessage
-	if levels == 0 || json.Unmarshal(text, &object) != nil {
-		return text, nil
-	}
-	for name, value := range object {
-		prefix := strings.Replace(strings.ToLower(name), "slave", "replica", 1) + "="
-		if name == flagVariable || slices.ContainsFunc(forced, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
-			delete(object, name)
-			removed = append(removed, name)
-		} else if rest, inner := withoutForced(value, levels-1); len(inner) > 0 {
-			if object[name], removed = rest, append(removed, inner...); string(rest) == "{}" {
-				delete(object, name)
-			}
-		}
-	}
-	text, _ = json.Marshal(object) // all values have been parsed
-	return text, removed
 }

@@ -184,12 +184,13 @@ func (r *run) open(ctx context.Context) error {
 			n.Origin = origin{UUID: own.uuid, Errant: o.Errant, Marking: o.Marking, Binlog: newWitness(r.config.DataDir, own)}
 		}
 	})
+	if err := r.persistClosed(); err != nil { // the check start shows it, and the keeper tries again
+		r.site.Log.Warn("a start without the keeper would accept writes", "error", err)
+	}
 	switch {
 	case err != nil:
 	case r.Acknowledgements > 0:
-		err = r.db.Exec(ctx, "SET GLOBAL rpl_semi_sync_source_timeout = ?, GLOBAL rpl_semi_sync_source_wait_point = AFTER_SYNC, "+
-			"GLOBAL rpl_semi_sync_source_wait_for_replica_count = ?, GLOBAL rpl_semi_sync_source_wait_no_replica = 1, "+
-			"GLOBAL rpl_semi_sync_source_enabled = 1", noTimeLimit, r.Acknowledgements)
+		err = startWaiting(ctx, r.db, r.Acknowledgements)
 	case r.Order.Token != 0 || wasSynchronous: // the driver never weakens a database that it has only adopted
 		err = r.db.Exec(ctx, stopWaiting)
 	}
