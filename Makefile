@@ -20,7 +20,7 @@ VERSION ?= $(RELEASE)-dev$(addprefix .,$(shell git rev-parse --short=12 HEAD 2>/
 STAMP    = -X pentad.dev/pentad/process.version=$(VERSION)
 
 .DEFAULT_GOAL := help
-.PHONY: help build package image release demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate fuzz sim sim-planted drill-planted soak lint \
+.PHONY: help build package image release demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate bench-failover fuzz sim sim-planted drill-planted soak lint \
 	generate check-generated check-api vulncheck verify verify-changed e2e-tutorials clean check-go
 
 help: ## show this list
@@ -147,6 +147,9 @@ bench-etcd: check-go ## compare writes, reads and a killed leader with etcd, bui
 bench-estate: build ## measure 500 clusters with 2 million endpoints, and a tenth of that (Linux, 8 GB, over 2 cores; BENCHFLAGS=-h lists flags)
 	@$(GO) build -o $(BIN)/bench-estate ./ops/bench/estate
 	@exec $(BIN)/bench-estate -pentad $(PENTAD) $(BENCHFLAGS)
+
+bench-failover: build ## compare the time without writes with Patroni and pg_auto_failover; needs root (RUN=pentad-default/planned/30ms selects; COUNT=3; LOGS=directory)
+	@RUN='$(value RUN)' COUNT="$(COUNT)" LOGS="$(LOGS)" tools/bench-failover.sh
 
 e2e: build ## test real processes in network namespaces, under faults (SHORT=1 takes some minutes; KILLS=50 only measures elections)
 	@SHORT="$(SHORT)" KILLS="$(KILLS)" RUN="$(RUN)" tools/e2e.sh

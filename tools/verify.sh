@@ -129,9 +129,10 @@ benchmarks() {
 		BENCHFLAGS='-pentad .bin/pentad -rounds 1 -turn 50ms -nodes 3 -sizes 1024 -clients 1,16 -kills 1 -wan-kills 1'
 	step "the benchmark of an estate" make bench-estate BENCHFLAGS='-tenth=false -clusters 5 -endpoints 200 -changes 2 -peak 5 -readers 2 -window 1s'
 	step "benchmarks with real data planes" tools/e2e-dataplanes.sh "${once[@]}"
+	step "failovers beside Patroni and pg_auto_failover" make bench-failover RUN='(shortest|auto)//30ms' COUNT=1
 	# tools/e2e-dataplanes.sh sets up the data planes. Consul is left out, because its build takes too long.
-	mapfile -t packages < <(git grep -lE '^func Benchmark' -- '*_test.go' ':!e2e-multicluster/dataplanes' ':!agents/consul' |
-		xargs -n 1 dirname | sort -u | sed 's|^|./|')
+	mapfile -t packages < <(git grep -lE '^func Benchmark' -- '*_test.go' ':!e2e-multicluster/dataplanes' ':!agents/consul' \
+		':!e2e-multicluster/failover' | xargs -n 1 dirname | sort -u | sed 's|^|./|')
 	step "benchmarks in Go" env PENTAD_BINARY="$PWD/.bin/pentad" COREDNS="$deps/programs/coredns" \
 		go test -tags e2e -vet=off -p 1 -timeout 20m "${once[@]}" "${packages[@]}"
 }
