@@ -206,7 +206,7 @@ func (b *bank) precheck(ctx context.Context) error {
 		}
 		b.noteParts(state.Moves)
 		// A keeper stops its search for the pause when the next order arrives.
-		if len(state.Moves) > 0 && state.Moves[0].WithoutWrites == nil {
+		if len(state.Moves) > 0 && state.Moves[0].WithoutWrites == nil && state.Moves[0].From != state.Moves[0].To {
 			errs = append(errs, fmt.Errorf("%s has not reported its pause in %s", s.Name, state.Moves[0].Switchover))
 		}
 		for _, c := range state.Checks {

@@ -137,7 +137,7 @@ func (b *bank) awaitMeasurements(ctx context.Context) error {
 			if s, err := b.client.Switchovers().Get(ctx, m.Switchover, metav1.GetOptions{}); err == nil {
 				noteMeasured(m, s.Status.Measured)
 			}
-			complete = complete && m.WithoutWrites != nil && (m.Loss != nil || !m.MayLose())
+			complete = complete && (m.WithoutWrites != nil || m.DropsStandby()) && (m.Loss != nil || !m.MayLose())
 		}
 		return complete
 	})

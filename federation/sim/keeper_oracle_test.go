@@ -61,7 +61,7 @@ type suspicion struct {
 func (m *machine) suspect() {
 	now := time.Now()
 	apart := func(center string) bool { return m.machines[center].away == 0 && !m.reaches(m.machines[center]) }
-	if !slices.ContainsFunc(m.layout.centers, apart) {
+	if !slices.ContainsFunc(m.layout.centers, apart) && !m.missesOrder() {
 		m.cutSince = now
 	}
 
@@ -72,6 +72,18 @@ func (m *machine) suspect() {
 	if m.failed || now.Sub(m.cutSince) >= leastCut {
 		m.troubled = now
 	}
+}
+
+// missesOrder reports whether a standby can't acknowledge commits, because a cut keeps the primary's token from its agent.
+func (m *machine) missesOrder() bool {
+	ahead := func(center string) bool { return m.machines[center].open && m.machines[center].token != m.under }
+	if m.open || !slices.ContainsFunc(m.layout.centers, ahead) {
+		return false
+	}
+
+	m.net.mu.Lock()
+	defer m.net.mu.Unlock()
+	return !slices.ContainsFunc(keeperServers, func(server string) bool { return !m.net.blocked("agent."+m.center, server) })
 }
 
 func (m *machine) healthy() bool { return time.Since(m.troubled) > findingsLast }

@@ -45,6 +45,10 @@ func Measure(e Evidence, m Move) answers.StoreMove {
 	if m.Status.Phase == v1alpha1.PhaseAborted {
 		opened = m.Primary
 	}
+	if m.Primary == m.ToPrimary && slices.Contains(m.Spec.WithoutStandby, m.Store) {
+		opened = "" // its log has the commits that waited for the standby in vain, so it shows too short a pause
+	}
+
 	for _, member := range e.Members {
 		for _, reported := range member.moves() {
 			if reported.GetSwitchoverUid() == string(m.UID) {

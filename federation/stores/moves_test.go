@@ -72,6 +72,8 @@ func TestWhatEachSwitchoverCost(t *testing.T) {
 		return moving(name, disaster, from, to, n, v1alpha1.PhaseApproved, v1alpha1.PhaseFencing, last)
 	}
 	ab, bc, ca, again := done("ab", disaster, "a", "b", 10), done("bc", planned, "b", "c", 20), done("ca", planned, "c", "a", 30), done("again", disaster, "a", "b", 40)
+	dropped := done("x", disaster, "a", "a", 5)
+	dropped.Spec.WithoutStandby = []string{"db"}
 	frozen := moving("ab", disaster, "a", "b", 10, v1alpha1.PhaseApproved, v1alpha1.PhaseFrozen)
 	for name, c := range map[string]struct {
 		edits []edit
@@ -82,6 +84,7 @@ func TestWhatEachSwitchoverCost(t *testing.T) {
 			"bc paused 1s lost 0"},
 		"only the opened member knows the pause": {[]edit{history(bc), reports("a", pauseIn("bc", 20, time.Second))}, "bc"},
 		"an abort opens the old primary":         {[]edit{history(stopped("x", "a", "b", 5, v1alpha1.PhaseAborted)), reports("a", pauseIn("x", 5, time.Second))}, "x paused 1s"},
+		"commits waited in vain":                 {[]edit{history(dropped), reports("a", pauseIn("x", 5, time.Second))}, "x"},
 		"opened before it closed":                {[]edit{history(bc), reports("c", pauseIn("bc", 20, -time.Second))}, "bc"},
 		"back after a later switchover":          {[]edit{history(ab, bc), reports("a", lossIn("bc", 20, 0, 7))}, "ab lost 7, bc"},
 		"the primary twice": {[]edit{history(ab, bc, ca, again), reports("a", lossIn("bc", 20, 0, 7), lossIn("again", 40, 32, 3))},

@@ -96,6 +96,9 @@ type StoreMove struct {
 // MayLose reports whether the move is a Disaster with a new primary. One that only drops a standby has no loss to report.
 func (m StoreMove) MayLose() bool { return m.Disaster && m.From != m.To }
 
+// DropsStandby reports whether a pair has gone on with its primary alone. The database's log doesn't show that pause.
+func (m StoreMove) DropsStandby() bool { return m.Automatic && m.From == m.To }
+
 // Loss is the loss that Pentad reported.
 type Loss struct {
 	Transactions int    `json:"transactions"`

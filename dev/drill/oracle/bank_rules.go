@@ -235,7 +235,7 @@ func (b *Bank) seen() Finding {
 		if _, known := b.ApplicationGap(m); !known {
 			f.violation("applications got no acknowledgement from %s before or after %s", m.Store, m.Switchover)
 		}
-		if m.WithoutWrites == nil {
+		if m.WithoutWrites == nil && !m.DropsStandby() {
 			f.violation("%s never reported how long %s took no writes", m.Switchover, m.Store)
 		}
 		if m.Automatic {
