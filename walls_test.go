@@ -134,7 +134,9 @@ var walls = []wall{
 	{"unitization", []string{"unitization", "process/backoff", "process/peering"}},
 	{"unitization/guard", []string{"unitization", "process/backoff", "internal/foundation/mark"}},
 	{"unitization/loadtest", []string{"internal/foundation/mark"}},
-	{"unitization/keeper", []string{"unitization", "federation/identity", "process", "internal/control/keeperhost"}},
+	{"unitization/keeper", []string{
+		"unitization", "federation/identity", "process", "internal/control/keeperhost", "internal/foundation/deadpeer",
+	}},
 	{"internal/control/keeperhost", []string{"unitization", "federation/identity"}},
 	{"unitization/keeper/fuse", []string{"process"}},
 	{"unitization/keeper/tokenfile", []string{"unitization/fence", "process"}},

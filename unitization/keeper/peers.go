@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"pentad.dev/pentad/internal/foundation/deadpeer"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/keeper/link"
@@ -156,17 +157,35 @@ func (m *member) callOnce(ctx context.Context, client peerClient, p *peer, token
 func (m *member) callDatabase(ctx context.Context, p *peer) {
 	prober, able := m.db.(fence.Prober)
 
-	for able && backoff.Sleep(ctx, peerEvery) {
+	for pause := peerEvery; able && backoff.Sleep(ctx, pause); {
 		var watches bool
-		m.change(func() { watches = watchesPeer(m.core.task, p.Name) })
+		patience := peerLimit
+		m.change(func() {
+			if watches = watchesPeer(m.core.task, p.Name); watches {
+				patience = p.database.patience(m.core.task.FailoverAfter)
+			}
+		})
 
 		var err error
 		began := time.Now()
 		if watches {
-			err = prober.Ping(ctx, p.Member)
+			ping, cancel := deadpeer.WithIdleTimeout(ctx, patience)
+			err = prober.Ping(ping, p.Member)
+			cancel()
 		}
+
 		m.change(func() { p.database.note(err == nil || errors.Is(err, fence.ErrInconclusive), began, time.Now()) })
+		pause = max(peerEvery-time.Since(began), 0)
 	}
+}
+
+// patience returns how long the next ping waits for an answer. The ping that completes a silence of the length after
+// ends with it, so that a failover starts no later than the Store says.
+func (s *silence) patience(after time.Duration) time.Duration {
+	if left := after - s.lasted; left > 0 {
+		return min(max(left, peerLimit/2), peerLimit)
+	}
+	return peerLimit
 }
 
 // watchesPeer reports whether the death of another member matters: the primary's, or the only standby's in a pair.

@@ -74,3 +74,34 @@ func TestAKeeperIsSilentOnlyWhileNoAnswerArrives(t *testing.T) {
 		})
 	}
 }
+
+// silentDatabases is a driver whose pings of other members get no answer.
+type silentDatabases struct{ fence.Database }
+
+func (silentDatabases) Ping(ctx context.Context, _ fence.Member) error {
+	backoff.Sleep(ctx, peerLimit)
+	return context.DeadlineExceeded
+}
+
+func (silentDatabases) Directories() []string { return nil }
+
+func TestASilentPrimaryIsReportedAsSoonAsItsTimeIsOver(t *testing.T) {
+	for _, after := range []time.Duration{3 * time.Second, 5 * time.Second, 10 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &peer{Member: fence.Member{Name: "a"}}
+			m := &member{db: silentDatabases{}}
+			m.core.task = &fence.Task{Self: "b", Order: fence.Order{Action: fence.Open, Member: "a"}, FailoverAfter: after}
+
+			var calling sync.WaitGroup
+			calling.Go(func() { m.callDatabase(t.Context(), p) })
+			t.Cleanup(calling.Wait)
+
+			backoff.Sleep(t.Context(), peerEvery+after+time.Millisecond)
+			m.change(func() {
+				if got := p.database.lasted; got != after {
+					t.Errorf("got a silence of %s, want %s", got, after)
+				}
+			})
+		})
+	}
+}
