@@ -45,8 +45,16 @@ func (p *pair) awaitWrite(after time.Duration) {
 // begin waits until the pair is whole and has taken writes for some time, and then marks the start of an event.
 func (p *pair) begin(after time.Duration) {
 	patience.MustSucceed(p, "the standby can take over", p.protected)
+	p.halveSegment()
 	p.awaitWrite(after)
 	p.first = len(p.writer.acknowledged()) - 1
+}
+
+// halveSegment makes the primary's WAL end in the middle of a segment, as it does on average. A standby that connects streams
+// from the start of that segment, so the place decides much of a pause.
+func (p *pair) halveSegment() {
+	p.must(p.holds(database(p.primary), "postgres", "SELECT pg_switch_wal() IS NOT NULL"))
+	p.must(p.holds(database(p.primary), "postgres", "SELECT pg_logical_emit_message(true, 'bench', repeat('x', 8 << 20)) IS NOT NULL"))
 }
 
 // judge waits until the standby has taken over, and checks its writes. It returns the longest pause since begin, and its end.
