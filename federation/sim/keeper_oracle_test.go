@@ -74,7 +74,8 @@ func (m *machine) suspect() {
 	}
 }
 
-// missesOrder reports whether a standby can't acknowledge commits, because a cut keeps the primary's token from its agent.
+// missesOrder reports whether a standby can't acknowledge commits, because its agent is down or cut off, and so lacks the
+// primary's token.
 func (m *machine) missesOrder() bool {
 	ahead := func(center string) bool { return m.machines[center].open && m.machines[center].token != m.under }
 	if m.open || !slices.ContainsFunc(m.layout.centers, ahead) {
@@ -83,7 +84,9 @@ func (m *machine) missesOrder() bool {
 
 	m.net.mu.Lock()
 	defer m.net.mu.Unlock()
-	return !slices.ContainsFunc(keeperServers, func(server string) bool { return !m.net.blocked("agent."+m.center, server) })
+
+	agent := "agent." + m.center
+	return m.off[agent] > 0 || !slices.ContainsFunc(keeperServers, func(server string) bool { return !m.net.blocked(agent, server) })
 }
 
 func (m *machine) healthy() bool { return time.Since(m.troubled) > findingsLast }

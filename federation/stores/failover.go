@@ -174,7 +174,7 @@ func Unwatched(e Evidence) string {
 func Whole(e Evidence) bool {
 	c := checker{Evidence: e}
 	return !slices.ContainsFunc(e.Members, func(m Member) bool {
-		return !m.watches() || !c.obeys(m) || !isGreen(m.Findings, fence.CheckRole)
+		return !m.watches() || !c.hasItsRole(m)
 	})
 }
 

@@ -31,10 +31,28 @@ func (c checker) obeys(m Member) bool {
 	return isGreen(m.Findings, fence.CheckOrder) && c.maintenance(m) == nil
 }
 
+// hasItsRole reports whether a member is the primary or follows it, as its order says. A member that is only fenced has green
+// checks too, until the next order reaches it.
+func (c checker) hasItsRole(m Member) bool {
+	if !c.obeys(m) || !isGreen(m.Findings, fence.CheckRole) {
+		return false
+	}
+
+	moves := m.Findings.GetMoves()
+	if len(moves) == 0 || m.Findings.GetOpen() || m.seesPrimaryOpen() { // a crash may have cost the keeper its last parts
+		return true
+	}
+	parts := moves[len(moves)-1].GetParts()
+	return len(parts) == 0 || slices.ContainsFunc(parts, func(p *modelpb.StorePart) bool {
+		action, _ := fence.ParseAction(p.GetAction()) // an unknown action gives no role
+		return action == fence.Follow || action == fence.Open || action == fence.Unfence
+	})
+}
+
 // following returns the standbys that follow the primary closely.
 func (c checker) following() []string {
 	return c.centers(func(m Member) bool {
-		return m.Center != c.primary.Center && m.state() == answers.MemberClosed && c.obeys(m) && isGreen(m.Findings, fence.CheckRole) &&
+		return m.Center != c.primary.Center && m.state() == answers.MemberClosed && c.hasItsRole(m) &&
 			!isRed(m.Findings, fence.CheckFailed) && m.lag().Age <= caughtUpWithin && len(c.differences(m)) == 0
 	})
 }

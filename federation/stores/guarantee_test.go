@@ -94,6 +94,13 @@ func TestADegradedStoreWaitsOnlyForStandbysThatFollowClosely(t *testing.T) {
 			}
 		}
 	}
+	took := func(steps ...string) edit {
+		move := part("ab", 10)
+		for _, step := range steps {
+			move.Parts = append(move.Parts, &modelpb.StorePart{Action: step, Name: "store the token"})
+		}
+		return reports("b", move)
+	}
 	neverMoved := func(e *Evidence) { e.Store.Status.Token = "" }
 	for name, c := range map[string]struct {
 		edits []edit
@@ -103,6 +110,8 @@ func TestADegradedStoreWaitsOnlyForStandbysThatFollowClosely(t *testing.T) {
 		"one of two is enough":  {[]edit{dead("c")}, true},
 		"all before a move":     {[]edit{dead("c"), neverMoved}, false},
 		"it is down":            {[]edit{pair, dead("b")}, false},
+		"it is only fenced":     {[]edit{pair, took("Fence")}, false},
+		"it follows since":      {[]edit{pair, took("Fence", "Follow")}, true},
 		"it is behind":          {[]edit{pair, behind("b", time.Minute)}, false},
 		"it doesn't stream":     {[]edit{pair, fails("b", "role")}, false},
 		"it hasn't rejoined":    {[]edit{pair, fails("b", "order")}, false},
