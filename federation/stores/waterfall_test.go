@@ -98,7 +98,8 @@ func TestADisasterDoesNotWaitForTheFenceOfAnOldPrimaryThatReturnsLater(t *testin
 	m.Status.WaitedOut = true
 
 	got := describeSpans(Waterfall(evidence(did("a", timed("Fence", 400, 450)), targetSteps(0)), m))
-	for _, want := range []string{"32-90 keeper b Fence\n", "keeper a Fence (beside)", "90-200 servers get the report, and wait until the old"} {
+	rows := []string{"32-90 keeper b Fence\n", "keeper a Fence (beside)", "90-200 servers get the report, and wait until the old"}
+	for _, want := range rows {
 		if !strings.Contains(got, want) {
 			t.Errorf("got\n%swant %q in it", got, want)
 		}

@@ -85,6 +85,21 @@ func (b *background) start(ctx context.Context, do func(context.Context)) {
 	}()
 }
 
+// wait returns when the function or ctx has ended.
+func (b *background) wait(ctx context.Context) {
+	b.mu.Lock()
+	ended := b.ended
+	b.mu.Unlock()
+	if ended == nil {
+		return
+	}
+
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	}
+}
+
 // stop cancels the function, and waits for it.
 func (b *background) stop() {
 	b.mu.Lock()
@@ -282,7 +297,8 @@ func checkArchive(f archiveFacts) fence.Check {
 	}
 	switch runs := f.own.runs(f.open); {
 	case runs && f.own.Failed != "":
-		v.yellow(fmt.Sprintf("the archiver fails for %s, and %s of WAL wait", f.own.Failed, size(f.own.Backlog)), wait)
+		v.yellow(fmt.Sprintf("the archiver fails for %s, and %s of WAL wait", f.own.Failed, size(f.own.Backlog)),
+			"read the server's log; if a crash has left a part of that file in the archive, delete it there")
 	case runs && f.own.Backlog > smallBacklog:
 		v.yellow(size(f.own.Backlog)+" of WAL wait for the archiver", wait)
 	}

@@ -198,3 +198,38 @@ func TestAnotherPartialSegmentInTheArchiveDoesNotStopTheArchiver(t *testing.T) {
 	w.failOver()
 	w.await("b", "SELECT last_failed_wal LIKE '%.partial' FROM pg_stat_archiver")
 }
+
+func TestAStandbyCrossesTwoTimelinesThatShareAnArchivedSegment(t *testing.T) {
+	w := archiving(t, "a", "b").start(t)
+	w.write("a", 1)
+	w.AwaitCopies("a")
+	w.halt("b")
+
+	for range 2 { // each opening after a crash begins a timeline
+		w.halt("a")
+		w.Must(w.Node("a").Restart(t.Context()))
+		w.Give(opened("a", 0), "a")
+	}
+	w.write("a", 1)
+
+	w.Give(opened("a", 0), "b")
+	w.AwaitCopies("a")
+}
+
+func TestAPlannedFenceLetsTheArchiverFinishItsFile(t *testing.T) {
+	w := archiving(t, "a", "b").start(t)
+	w.Planned = true
+	w.awaitArchiver("a")
+
+	marks := t.TempDir()
+	w.alter("a", "archive_command = 'touch "+marks+"/%f.begun && sleep 1 && touch "+marks+"/%f.ended'")
+	w.fill("a", 3)
+	w.await("a", "SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'ArchiveCommand'")
+	w.Fence(10)
+
+	begun, _ := filepath.Glob(marks + "/*.begun")
+	ended, _ := filepath.Glob(marks + "/*.ended")
+	if len(begun) == 0 || len(begun) != len(ended) {
+		t.Errorf("the archiver has begun %v, and ended %v", begun, ended)
+	}
+}

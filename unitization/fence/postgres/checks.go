@@ -153,7 +153,12 @@ func checkPrivileges(f facts, config Config) fence.Check {
 			}
 			names = append(names, name)
 		}
-		v.red(fmt.Sprintf("the role %s lacks %s", config.role(), strings.Join(names, ", ")), "run at the primary: "+strings.Join(f.Grants, "; "))
+
+		where := "run at the primary: "
+		if !f.Open {
+			where = "run at the open primary (if none opens, see \"When the store can't open\" in docs/guides/connect/stores/postgres.md): "
+		}
+		v.red(fmt.Sprintf("the role %s lacks %s", config.role(), strings.Join(names, ", ")), where+strings.Join(f.Grants, "; "))
 	}
 	if f.Expires != "" {
 		v.yellow("the password of "+config.role()+" is valid only until "+f.Expires+", and no member opens or follows without a login",

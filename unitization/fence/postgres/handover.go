@@ -8,10 +8,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/unitization/fence"
 )
@@ -25,6 +27,8 @@ const (
 	// handoverLimit is how long a planned promotion may take for that. hastyHandover applies if the old primary may be gone.
 	handoverLimit = 10 * time.Second
 	hastyHandover = 300 * time.Millisecond
+	// archiverLimit is how long a planned fence waits for the file that is being archived.
+	archiverLimit = 5 * time.Second
 )
 
 // withStatus returns the files that have a status, from the names in archive_status.
@@ -70,6 +74,32 @@ func backlog(w *wal, statuses []string) []string {
 		}
 		return start >= w.end || !slices.ContainsFunc(w.spans, func(s span) bool { return s.timeline == timeline })
 	})
+}
+
+// restArchiver lets the old primary's archiver finish its file. SIGQUIT would end the command too, and one that copies in place would
+// leave half a file in the archive. The server still accepts writes meanwhile, and the fence goes on whatever happens here.
+func (d *Driver) restArchiver(ctx context.Context, step fence.Step) {
+	ctx, cancel := context.WithTimeout(ctx, archiverLimit)
+	defer cancel()
+
+	// After SIGTERM, an archiver begins no further file. It ends a minute later, and a server that still runs starts another.
+	var pid int
+	err := d.ask(ctx, `SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'`, &pid)
+	if err != nil || !d.data.usedBy(pid) || system.Kill(pid, syscall.SIGTERM) != nil {
+		return
+	}
+
+	err = poll(ctx, func() (rests bool, err error) {
+		err = d.ask(ctx, fmt.Sprintf(`SELECT NOT EXISTS (
+			SELECT FROM pg_stat_activity WHERE pid = %d AND wait_event IS DISTINCT FROM 'ArchiverMain')`, pid), &rests)
+		if !rests {
+			step.Doing("wait for archiver", "")
+		}
+		return rests, err
+	})
+	if err != nil {
+		d.site.Log.Warn("the archiver has not finished its file, so the fence interrupts it", "error", err)
+	}
 }
 
 // prepareHandover connects to the old primary in the background, so that takeOverArchive finds a connection in the pool. The fence has
@@ -135,6 +165,8 @@ func (d *Driver) takeBacklog(ctx context.Context, step fence.Step, own *survey, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
+	d.connecting.wait(ctx)
 	err = d.with(ctx, step.Members[i], func(conn *pgx.Conn) error {
 		var rests bool
 		var statuses []string

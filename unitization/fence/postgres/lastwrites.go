@@ -19,8 +19,8 @@ import (
 const (
 	// sendLimit is how long the old primary waits for its WAL senders.
 	sendLimit = 100 * time.Millisecond
-	// lastWritesLimit is how long a standby waits for the old primary, which may make a checkpoint first.
-	lastWritesLimit = flushLimit + time.Second
+	// lastWritesLimit is how long a standby waits for the old primary, which may first wait for a checkpoint and its archiver.
+	lastWritesLimit = flushLimit + archiverLimit + time.Second
 )
 
 // sendLastWrites waits until the WAL senders have sent all that is flushed. It doesn't wait for the standbys' answers.

@@ -30,6 +30,9 @@ func (d *Driver) Fence(ctx context.Context, step fence.Step) error {
 	d.data.releaseReserve()
 	if d.mayOpen() {
 		d.shortenRestart(ctx, step)
+		if step.Planned {
+			d.restArchiver(ctx, step)
+		}
 		d.fencing.Store(true)
 		defer d.fencing.Store(false)
 		if err := d.drain(ctx, step); err != nil {
@@ -253,6 +256,9 @@ func (d *Driver) Open(ctx context.Context, step fence.Step) error {
 	}
 	if !open {
 		d.endFirstSegment(ctx, step)
+	}
+	if err := d.keepPartialSegments(ctx); err != nil && ctx.Err() == nil {
+		d.site.Log.Warn("can't keep the last segment of a timeline, so a standby that is behind may not follow", "error", err)
 	}
 	if err := d.writeToken(ctx, step); err != nil {
 		return fmt.Errorf("the server is open, but its token is not confirmed: %w", err)
