@@ -237,3 +237,19 @@ func (m machine) holdCommitsUp() (release func()) {
 	cancel()
 	return release
 }
+
+func TestFailoverReplacesAPrimaryThatRunsClosedWithoutItsKeeper(t *testing.T) {
+	withEachDatabase(t, func(t *testing.T, bank dev.BankConfig) {
+		l := startPair(t, bank).arm()
+		hz := l.machine("hz-a")
+		admin := hz.admin()
+		defer admin.Close() // PostgreSQL's shutdown waits for it
+
+		l.powerOff("hz-a")
+		l.startIn(hz.dir, hz.command...)
+		l.succeeds("the server runs by hand", admin.Ping)
+
+		l.awaitWrite("sh-a", time.Now())
+		l.verify("hz-a", "sh-a")
+	})
+}

@@ -22,7 +22,10 @@ const (
 	peerLimit = 2 * time.Second
 )
 
-var errNoAnswer = errors.New("it has not answered")
+var (
+	errNoAnswer = errors.New("it has not answered")
+	errClosed   = errors.New("it is closed, and has no keeper")
+)
 
 // peerClient is the part of a link.Client that one keeper uses to call another.
 type peerClient interface {
@@ -158,11 +161,12 @@ func (m *member) callDatabase(ctx context.Context, p *peer) {
 	prober, able := m.db.(fence.Prober)
 
 	for pause := peerEvery; able && backoff.Sleep(ctx, pause); {
-		var watches bool
+		var watches, unkept bool
 		patience := peerLimit
 		m.change(func() {
 			if watches = watchesPeer(m.core.task, p.Name); watches {
 				patience = p.database.patience(m.core.task.FailoverAfter)
+				unkept = m.core.task.Order.Member == p.Name && p.keeper.lasted > 0
 			}
 		})
 
@@ -173,10 +177,26 @@ func (m *member) callDatabase(ctx context.Context, p *peer) {
 			err = prober.Ping(ping, p.Member)
 			cancel()
 		}
+		if err == nil && unkept && m.seesClosed(ctx, p.Member) {
+			err = errClosed
+		}
 
 		m.change(func() { p.database.note(err == nil || errors.Is(err, fence.ErrInconclusive), began, time.Now()) })
 		pause = max(peerEvery-time.Since(began), 0)
 	}
+}
+
+// seesClosed reports whether a member's database refuses writes. A primary that was started without its keeper answers, but
+// stays closed for good (STORE-64). So it counts as silent.
+func (m *member) seesClosed(ctx context.Context, other fence.Member) bool {
+	witness, able := m.db.(fence.Witness)
+	if !able {
+		return false
+	}
+
+	seen, _ := witness.Observe(ctx, []fence.Member{other}, peerLimit) // an error leaves the member's state unknown
+	open, known := seen[other.Name]
+	return known && !open
 }
 
 // patience returns how long the next ping waits for an answer. The ping that completes a silence of the length after
@@ -213,7 +233,7 @@ func peerChecks(t *fence.Task, peers []*peer) (checks []fence.Check) {
 			checks = append(checks, fence.Check{
 				Name:    fence.CheckUnreachable,
 				Light:   fence.Yellow,
-				Finding: fmt.Sprintf("the member in %s has not answered for %s", p.Name, silent.Round(time.Second)),
+				Finding: fmt.Sprintf("the member in %s has not answered, or has been closed without its keeper, for %s", p.Name, silent.Round(time.Second)),
 				Remedy:  "check its machine, and the network between the two members",
 			})
 		}
