@@ -282,3 +282,26 @@ func TestKubectlWarnsOfCalleesAndMirrorsThatNoClusterExports(t *testing.T) {
 	apply("routes: [{mirror: {service: orders.shop, percent: 1}}]", 0)
 	apply("routes: [{mirror: {service: copy, percent: 1}}]", 1, `spec.routes[0].mirror.service: no cluster exports "copy"`, "configured")
 }
+
+func TestKubectlWarnsThatAPrimaryWithAPermitHaltsWithoutItsStore(t *testing.T) {
+	t.Parallel()
+	a, e := newAuthority(t), newEstate(t, 1)
+	s := serve(t, a, e.members[0])
+	k := newKubectl(t, s, s)
+
+	k.write("store.yaml", `---
+{apiVersion: pentad.dev/v1alpha1, kind: Center, metadata: {name: hz-a}, spec: {region: hangzhou}}
+---
+{apiVersion: pentad.dev/v1alpha1, kind: Cluster, metadata: {name: hz-a-vm}, spec: {center: hz-a}}
+---
+apiVersion: pentad.dev/v1alpha1
+kind: Store
+metadata: {name: db}
+spec:
+  primary: hz-a
+  holdsPermit: true
+  members: [{center: hz-a, cluster: hz-a-vm, webhook: {url: "https://db.example"}}]
+`)
+	k.run("apply -f store.yaml", 0, "store.pentad.dev/db created")
+	k.run("delete store db", 0, "Warning: spec.holdsPermit: the primary of db gets no permits")
+}

@@ -168,7 +168,7 @@ func (r *mainREST) abort(ctx context.Context, body runtime.Object, object v1alph
 		return nil, r.invalid(s.Name, field.ErrorList{field.TooLong(field.NewPath("reason"), reason, maxReason)})
 	}
 	if who, ok := actor.User(ctx); ok {
-		reason = fmt.Sprintf("by %s: %s", who.GetName(), cmp.Or(reason, "<none>"))
+		reason = fmt.Sprintf("by %s: %s", who.GetName(), cmp.Or(reason, "no reason given"))
 	}
 	return &intentpb.Command{Operation: &intentpb.Command_Abort{Abort: &intentpb.Abort{
 		Switchover: s.Name, Uid: string(s.UID), Reason: reason,

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/warning"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/intent"
@@ -144,7 +145,15 @@ func (r *mainREST) beforeDelete(validate rest.ValidateObjectFunc, options *metav
 		if options != nil {
 			ctx = withDryRun(ctx, options.DryRun)
 		}
-		return r.admitDelete(ctx, obj.(v1alpha1.Object))
+		if err := r.admitDelete(ctx, obj.(v1alpha1.Object)); err != nil {
+			return err
+		}
+
+		if store, ok := obj.(*v1alpha1.Store); ok && store.Spec.HoldsPermit {
+			warning.AddWarning(ctx, "", "spec.holdsPermit: the primary of "+store.Name+" gets no permits without its Store, "+
+				"so it stops taking writes within seconds unless you have taken it back from Pentad")
+		}
+		return nil
 	}
 }
 

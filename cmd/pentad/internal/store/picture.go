@@ -32,7 +32,9 @@ func memberSteps(parts []answers.StorePart) (steps []memberStep) {
 			i, steps = len(steps), append(steps, memberStep{member: p.Member, step: p.Step})
 		}
 		steps[i].took += p.Took
-		steps[i].parts = append(steps[i].parts, p.Name+" "+brief(p.Took))
+		if p.Took >= time.Millisecond/2 { // shorter parts would show as 0s
+			steps[i].parts = append(steps[i].parts, p.Name+" "+brief(p.Took))
+		}
 	}
 	return steps
 }

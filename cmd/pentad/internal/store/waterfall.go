@@ -31,7 +31,7 @@ func writeWaterfall(out io.Writer, m answers.StoreMove) {
 	for _, s := range m.Waterfall {
 		text := s.Does
 		for _, step := range steps {
-			if s.Process == answers.ProcessKeeper && step.member == s.Member && step.step == s.Does {
+			if s.Process == answers.ProcessKeeper && step.member == s.Member && step.step == s.Does && len(step.parts) > 0 {
 				text += ": " + strings.Join(step.parts, ", ")
 			}
 		}
