@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/process/cut"
@@ -248,6 +250,17 @@ func TestFailoverReplacesAPrimaryThatRunsClosedWithoutItsKeeper(t *testing.T) {
 		l.powerOff("hz-a")
 		l.startIn(hz.dir, hz.command...)
 		l.succeeds("the server runs by hand", admin.Ping)
+
+		// MySQL lacks the keeper's plugin then, so its replica goes on without semi-sync, and a person must decide.
+		if bank.MySQL {
+			l.until("a failover is proposed", func() bool { return l.object().Status.Failover.Switchover != "" })
+			l.shows("the check replication is red at sh-a", "status")
+
+			proposal, err := l.client.Switchovers().Get(l.Context(), l.object().Status.Failover.Switchover, metav1.GetOptions{})
+			l.must(err)
+			l.shows(`: (Approved|Frozen|Fencing)\n`,
+				"switchover", "approve", proposal.Name, "--plan-hash", proposal.Status.PlanHash, "--ignore-precheck")
+		}
 
 		l.awaitWrite("sh-a", time.Now())
 		l.verify("hz-a", "sh-a")

@@ -194,13 +194,16 @@ func (t *tally) addLosses(lookup v1alpha1.Lookup, c *v1alpha1.SwitchoverRecord) 
 	}
 }
 
+// mayReconnect is why the RTO of a switchover with status.reconnect is unknown.
+const mayReconnect = "instances had just returned, so gRPC callers may have failed for longer"
+
 func (t *tally) addPauses(c *v1alpha1.SwitchoverRecord) {
 	frozen, opened := reached(c, v1alpha1.PhaseFrozen), reached(c, v1alpha1.PhaseDone, v1alpha1.PhaseAborted)
 	if !frozen.IsZero() && len(c.Plan) > 0 {
 		t.add(opened.Sub(frozen))
 	}
-	if c.Reconnect != nil {
-		t.lacks("instances had just returned, so gRPC callers may have failed for " + c.Reconnect.Duration.String() + " more")
+	if c.Reconnect != nil && !slices.Contains(t.missing, mayReconnect) {
+		t.lacks(mayReconnect)
 	}
 
 	for _, p := range c.StorePlan {

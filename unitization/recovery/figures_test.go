@@ -140,7 +140,7 @@ func TestTheRTOIsUnknownWhileCallersMayPauseBeforeTheyReconnect(t *testing.T) {
 	sw.Status.Reconnect = seconds(30)
 
 	got := w.settle("run").Figures.RTO
-	want := "the measured part is 4s, but instances had just returned, so gRPC callers may have failed for 30s more"
+	want := "the measured part is 4s, but instances had just returned, so gRPC callers may have failed for longer"
 	if judged(got) != "Unknown" || got.Message != want {
 		t.Errorf("got %s: %s; want Unknown: %s", judged(got), got.Message, want)
 	}

@@ -298,7 +298,7 @@ func checkArchive(f archiveFacts) fence.Check {
 	switch runs := f.own.runs(f.open); {
 	case runs && f.own.Failed != "":
 		v.yellow(fmt.Sprintf("the archiver fails for %s, and %s of WAL wait", f.own.Failed, size(f.own.Backlog)),
-			"read the server's log; if a crash has left a part of that file in the archive, delete it there")
+			"read the server's log; if a crash or a fence has left a part of that file in the archive, no restore passes it: delete it there")
 	case runs && f.own.Backlog > smallBacklog:
 		v.yellow(size(f.own.Backlog)+" of WAL wait for the archiver", wait)
 	}
