@@ -1,6 +1,7 @@
 package fuse
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"os"
@@ -82,13 +83,29 @@ func listens(pid int) bool {
 	for _, table := range []struct {
 		name, listening string
 		inodeColumn     int
-	}{{"unix", "00010000", 6}, {"tcp", "0A", 9}, {"tcp6", "0A", 9}} {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", pid, table.name))
-		for line := range strings.Lines(string(text)) {
-			columns := strings.Fields(line)
-			if len(columns) > table.inodeColumn && columns[3] == table.listening && slices.Contains(inodes, columns[table.inodeColumn]) {
-				return true
-			}
+	}{{"tcp", "0A", 9}, {"tcp6", "0A", 9}, {"unix", "00010000", 6}} {
+		found := hasRow(fmt.Sprintf("/proc/%d/net/%s", pid, table.name), func(columns []string) bool {
+			return len(columns) > table.inodeColumn && columns[3] == table.listening && slices.Contains(inodes, columns[table.inodeColumn])
+		})
+		if found {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRow reads a table only up to the first row that matches. Linux lists the listening TCP sockets first, and takes
+// long for all connections of a busy machine. A store's writes wait for that before each opening.
+func hasRow(path string, matches func(columns []string) bool) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+
+	for rows := bufio.NewScanner(file); rows.Scan(); {
+		if matches(strings.Fields(rows.Text())) {
+			return true
 		}
 	}
 	return false
