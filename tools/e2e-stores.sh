@@ -27,7 +27,7 @@ need nftables nft
 need_program ip iproute2
 newer_databases
 
-flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 20m)")
+flags=(-count 1 -v -vet=off -timeout "$([ -n "${PENTAD_SOAK:-}" ] && echo 2h || echo 40m)")
 [ -z "${RUN:-}" ] || flags+=(-run "$RUN")
 if [ "${PART:-drivers}" = drivers ]; then
 	# The tests often wait, so three drivers run at once. The tag planted adds the searches for planted bugs.

@@ -233,7 +233,7 @@ func peerChecks(t *fence.Task, peers []*peer) (checks []fence.Check) {
 			checks = append(checks, fence.Check{
 				Name:    fence.CheckUnreachable,
 				Light:   fence.Yellow,
-				Finding: fmt.Sprintf("the member in %s has not answered, or has been closed without its keeper, for %s", p.Name, silent.Round(time.Second)),
+				Finding: fmt.Sprintf("the member in %s has been silent, or closed without its keeper, for %s", p.Name, silent.Round(time.Second)),
 				Remedy:  "check its machine, and the network between the two members",
 			})
 		}
