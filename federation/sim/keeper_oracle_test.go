@@ -208,7 +208,7 @@ func (k *keepers) ready() bool {
 	})
 }
 
-// expect checks an outlook while a fault lasts. number is that of the fault: another one ends the check.
+// expect checks that writes continue or resume during a fault. number identifies the fault, and the check ends if another begins.
 func (k *keepers) expect(ctx context.Context, f fault, want outlook, number int) {
 	began, over := time.Now(), false
 	k.locked(func() {

@@ -47,7 +47,7 @@ func Waterfall(e Evidence, m Move) []answers.StoreSpan {
 	history := m.Status.History[first:]
 
 	for i, h := range history {
-		// The phase Done may come before the store has opened only by a wrong clock, and nothing follows Aborted.
+		// The store opens in one of these two phases, so the waterfall ends there.
 		if h.Phase == v1alpha1.PhaseOpened || h.Phase == v1alpha1.PhaseAborted {
 			return w.finish(h.Phase)
 		}

@@ -21,7 +21,7 @@ func (f *finder) ofStores() (all []answers.Outage) {
 	return all
 }
 
-// unseen returns the former primaries of which no outage can say anything.
+// unseen describes each former primary that has not reported since a Disaster replaced it. It may be open.
 func (f *finder) unseen() (all []string) {
 	for _, e := range f.Stores {
 		for _, finding := range stores.Unseen(e) {
