@@ -29,6 +29,8 @@ type Config struct {
 	Certificates identity.Files `json:"certificates,omitzero"`
 	// Join makes the agent get its certificate from the servers. It replaces Certificates.
 	Join *join.Config `json:"join,omitempty"`
+	// Renew makes the agent renew the certificate in Certificates, and keep the new ones in DataDir.
+	Renew bool `json:"renew,omitempty"`
 	// DNS is required with Listen.DNS.
 	DNS *dns.Settings `json:"dns,omitempty"`
 	// HTTP says who may use Listen.Socket, and which services callers may register there and at Listen.HTTP.
@@ -101,6 +103,7 @@ func (c *Config) Validate() error {
 		process.Required("dataDir", c.DataDir),
 		process.Address("listen.admin", c.Listen.Admin),
 		c.Join.Validate(c.Certificates),
+		c.validateRenew(),
 		c.Join.ValidateServers(c.joinAddresses()),
 		c.Kubernetes.Validate(),
 		c.validateLookups(),

@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/agents/registries"
 	"pentad.dev/pentad/agents/vm"
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
 )
 
@@ -64,7 +65,7 @@ func (c *Config) Check() (unchecked []string, err error) {
 
 // loadIdentity reads the certificate, and checks that it was issued to this process.
 func (c *Config) loadIdentity() (*identity.Source, error) {
-	source, err := identity.Load(c.Certificates)
+	source, err := identity.Load(c.certificateFiles())
 	if err != nil {
 		return nil, process.Usagef("certificates: %w", err)
 	}
@@ -73,4 +74,12 @@ func (c *Config) loadIdentity() (*identity.Source, error) {
 		return nil, process.Usagef("certificates.cert: %s belongs to %s, but this agent is %s: use the certificate of this agent", c.Certificates.Cert, id, want)
 	}
 	return source, nil
+}
+
+// certificateFiles returns the files of the certificate in use.
+func (c *Config) certificateFiles() identity.Files {
+	if c.Renew {
+		return join.Newest(c.Certificates, c.DataDir)
+	}
+	return c.Certificates
 }

@@ -2,6 +2,7 @@ package agents
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +17,9 @@ import (
 //
 // In a Kubernetes cluster, the active Replica does this.
 func (c *Config) Enrol(ctx context.Context, log *slog.Logger) (err error) {
+	if c.Renew {
+		c.Certificates, err = join.Adopt(c.Certificates, c.DataDir)
+	}
 	if c.Join != nil && c.Kubernetes == nil {
 		c.Certificates, err = c.Join.Obtain(ctx, c.DataDir, string(identity.RoleAgent)+"/"+c.Cluster, c.joinAddresses(), log)
 	}
@@ -24,7 +28,7 @@ func (c *Config) Enrol(ctx context.Context, log *slog.Logger) (err error) {
 
 // newRenewal returns what renews a certificate that the servers signed, or nil for any other certificate.
 func (p *Process) newRenewal(metrics prometheus.Registerer) (*join.Renewal, error) {
-	if p.config.Join == nil {
+	if p.config.Join == nil && !p.config.Renew {
 		return nil, nil
 	}
 	return join.NewRenewal(p.config.DataDir, p.identity, p.joinServers(), p.cut.Dialer(), p.log, metrics)
@@ -44,4 +48,11 @@ func (c *Config) joinAddresses() (addresses []string) {
 		addresses = append(addresses, s.Join)
 	}
 	return addresses
+}
+
+func (c *Config) validateRenew() error {
+	if c.Renew && c.Kubernetes != nil {
+		return errors.New("renew: doesn't work in Kubernetes, where replicas share the certificate: use join instead")
+	}
+	return c.Join.ValidateRenew(c.Renew)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,8 @@ type Config struct {
 	// Users are the numbers of the users that may use the socket. By default, that is only the user of the sidecar.
 	Users        []uint32       `json:"users,omitempty"`
 	Certificates identity.Files `json:"certificates,omitzero"`
+	// Renew makes the sidecar renew the certificate in Certificates, and keep the new ones in DataDir.
+	Renew bool `json:"renew,omitempty"`
 	// Pod lets the sidecar get the certificate of the pod that it runs in, and renew it. It replaces Certificates.
 	Pod *Pod `json:"pod,omitempty"`
 	// Guard is nil if the workload has no units, or its own guard.
@@ -40,11 +43,13 @@ type Config struct {
 	Shed Shed `json:"shed,omitzero"`
 	// Stores gives each of these stores a loopback address that leads to its primary.
 	Stores []primary.Store `json:"stores,omitempty"`
+	// Run describes the program of pentad run. It is nil for a sidecar without one.
+	Run *Run `json:"run,omitempty"`
 }
 
 // Listen contains the addresses of a sidecar.
 type Listen struct {
-	// Socket is the absolute path of the Unix socket, for xDS, certificates and the guard.
+	// Socket is the absolute path of the Unix socket, for xDS, certificates and the guard. With Run, it may be empty.
 	Socket string `json:"socket"`
 	// Jobs is the absolute path of a Unix socket on which jobs request their shards over HTTP. It may be empty.
 	Jobs string `json:"jobs"`
@@ -69,7 +74,10 @@ type Pod struct {
 
 // Validate returns an error for each wrong field.
 func (c *Config) Validate() error {
-	errs := []error{process.Required("dataDir", c.DataDir), process.SocketPath("listen.socket", c.Listen.Socket), c.Guard.validate(c.Listen), c.Shed.validate()}
+	errs := []error{process.Required("dataDir", c.DataDir), c.Guard.validate(c.Listen, c.Run != nil), c.Shed.validate(), c.Run.validate(c.Guard)}
+	if c.Run == nil || c.Listen.Socket != "" {
+		errs = append(errs, process.SocketPath("listen.socket", c.Listen.Socket))
+	}
 	errs = append(errs, primary.Validate(c.Stores))
 	if len(c.Relays) == 0 || len(c.Relays) > maxRelays {
 		errs = append(errs, fmt.Errorf("relays: has %d relays: must name 1 to %d, nearest first", len(c.Relays), maxRelays))
@@ -89,6 +97,8 @@ func (c *Config) Validate() error {
 	switch {
 	case c.Pod == nil:
 		errs = append(errs, c.Certificates.Validate("certificates"))
+	case c.Renew:
+		errs = append(errs, errors.New("renew: must not be set together with pod, which renews the certificate already"))
 	case c.Certificates != identity.Files{}:
 		errs = append(errs, errors.New("certificates: must not be set together with pod: the certificate comes either from your files or from the agent"))
 	default:
@@ -101,21 +111,38 @@ func (c *Config) Validate() error {
 }
 
 // Enrol gets the pod's certificate if there is none yet, and sets Certificates to its files. It returns when the agent has answered, or
-// ctx ends. Call it before New.
-func (c *Config) Enrol(ctx context.Context, log *slog.Logger) error {
+// ctx ends. With Renew, it moves the certificate to the data directory. Call it before New.
+func (c *Config) Enrol(ctx context.Context, log *slog.Logger) (err error) {
+	if c.Renew {
+		c.Certificates, err = join.Adopt(c.Certificates, c.DataDir)
+	}
 	if c.Pod == nil {
-		return nil
+		return err
 	}
 	folder := c.folder()
 	c.Certificates = folder.Files()
 	if _, err := identity.Load(c.Certificates); err == nil {
 		return nil // Run renews it, even if it has ended
 	}
-	err := folder.Keep(ctx, true, reportTo(log))
+	err = folder.Keep(ctx, true, reportTo(log))
 	if errors.Is(err, join.ErrRefused) {
 		return &process.UsageError{Err: fmt.Errorf("pod: %w", err)}
 	}
 	return err
+}
+
+// addresses returns the addresses that the sidecar listens at, by the names of their listeners.
+func (c *Config) addresses() map[string]string {
+	all := map[string]string{"socket": c.Listen.Socket, "xds": c.Listen.XDS, "admin": c.Listen.Admin, "jobs": c.Listen.Jobs}
+	if c.Run != nil {
+		all["run"] = c.Run.Listen
+	}
+	for _, store := range c.Stores {
+		all[listenerOf(store)] = store.Listen
+	}
+
+	maps.DeleteFunc(all, func(_, address string) bool { return address == "" })
+	return all
 }
 
 // folder returns the folder with the pod's certificate.

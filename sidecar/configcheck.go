@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
 )
 
@@ -18,7 +19,7 @@ func (c *Config) Check() (unchecked []string, err error) {
 
 // loadIdentity reads the certificate, and checks that it was issued to this process.
 func (c *Config) loadIdentity() (*identity.Source, error) {
-	source, err := identity.Load(c.Certificates)
+	source, err := identity.Load(c.certificateFiles())
 	if err != nil {
 		return nil, process.Usagef("certificates: %w", err)
 	}
@@ -29,4 +30,12 @@ func (c *Config) loadIdentity() (*identity.Source, error) {
 		return nil, process.Usagef("guard: the certificate is for %s: it must be for a cell, as in workload/cell/rz01.hz-a", source.ID())
 	}
 	return source, nil
+}
+
+// certificateFiles returns the files of the certificate in use.
+func (c *Config) certificateFiles() identity.Files {
+	if c.Renew {
+		return join.Newest(c.Certificates, c.DataDir)
+	}
+	return c.Certificates
 }

@@ -14,7 +14,7 @@ func (s *Sidecar) openForwarders() {
 	for _, store := range s.config.Stores {
 		s.forwarders = append(s.forwarders, primary.New(primary.Config{
 			Store: store, Listener: s.listeners[listenerOf(store)], Folder: s.config.DataDir, Relay: s.relays.lastConn, Identity: s.identity,
-			Metrics: metrics, Log: s.log,
+			Metrics: metrics, Log: s.log, Changed: s.storeChanged,
 		}))
 	}
 }
@@ -26,4 +26,11 @@ func (s *Sidecar) storesKnown() error {
 		errs = append(errs, f.Ready())
 	}
 	return errors.Join(errs...)
+}
+
+// storeChanged wakes the requests that wait for a primary.
+func (s *Sidecar) storeChanged() {
+	if s.instance != nil {
+		s.guard.Recheck()
+	}
 }

@@ -28,7 +28,7 @@ type Guard struct {
 const minWriteLimit, maxWriteLimit = 10 * time.Millisecond, 50 * time.Second
 
 // validate returns an error for each wrong field. g may be nil.
-func (g *Guard) validate(listen Listen) error {
+func (g *Guard) validate(listen Listen, runsProgram bool) error {
 	if g == nil {
 		if listen.Jobs != "" {
 			return errors.New("guard.service: is required with listen.jobs: jobs get the shards of this service")
@@ -36,7 +36,7 @@ func (g *Guard) validate(listen Listen) error {
 		return nil
 	}
 	errs := []error{process.Required("guard.service", g.Service)}
-	if limit := g.WriteLimit.Duration; (limit < minWriteLimit || limit > maxWriteLimit) && (limit != 0 || listen.Jobs == "") {
+	if limit := g.WriteLimit.Duration; (limit < minWriteLimit || limit > maxWriteLimit) && (limit != 0 || listen.Jobs == "" && !runsProgram) {
 		errs = append(errs, fmt.Errorf("guard.writeLimit: %s: must be %s to %s: the longest time that a handler takes for a write, as in 1s",
 			limit, minWriteLimit, maxWriteLimit))
 	}
@@ -71,12 +71,20 @@ func (s *Sidecar) openGuard() (err error) {
 		peers = append(peers, stream.Peer{Name: address, Address: address, TLS: s.identity.Client(identity.RoleRelay)})
 	}
 	host, _ := os.Hostname() // it only helps operators to find the instance
-	if s.guard, err = guard.New(guard.Config{
+	config := guard.Config{
 		Cells: []string{cell}, Center: center, Service: c.Service, Name: "sidecar@" + host, Relays: peers,
 		Drain: c.WriteLimit.Duration + 5*time.Second, Log: s.log, Metrics: s.metrics,
-	}); err != nil {
+	}
+	if s.instance != nil {
+		config.Ready = s.instance.Ready
+	}
+	if s.guard, err = guard.New(config); err != nil {
 		return err
 	}
+	if s.instance != nil {
+		s.instance.Guard(s.guard)
+	}
+
 	s.jobs = &jobs{guard: s.guard, sessions: map[string]*session{}}
 	if c.WriteLimit.Duration > 0 {
 		s.inbound.guard = s.guard
@@ -111,7 +119,8 @@ func (s *Sidecar) guardStatus() *GuardStatus {
 	}
 	c := s.config.Guard
 	now := &GuardStatus{Permit: s.guard.Status(), InFlight: s.guard.InFlight(), Jobs: s.jobs.names(), Problems: s.inbound.exposures()}
-	if _, bound, _ := s.guard.Reads(); !bound {
+	takesNoCalls := s.runner != nil && s.instance == nil && s.writes == nil
+	if _, bound, _ := s.guard.Reads(); !bound && !takesNoCalls {
 		now.Problems = append(now.Problems, fmt.Sprintf("guard.service: %q: no relay has sent a Unitization with this service", c.Service))
 	}
 	if left := guard.Usable(now.Permit.Left); left <= c.WriteLimit.Duration {

@@ -7,13 +7,16 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/internal/control/joblease/leasepb"
 	"pentad.dev/pentad/process/peering"
 	"pentad.dev/pentad/xds-relay/serve"
 )
@@ -43,6 +46,9 @@ type relays struct {
 	every time.Duration
 	// lost has a value when no relay answers, so that run tries them until one does.
 	lost chan struct{}
+
+	// leasing is the index of the relay that gets the next call about a lease.
+	leasing atomic.Int32
 
 	mu sync.Mutex
 	// last is the index of the relay that answered last, and answered says that one ever did.
@@ -178,6 +184,20 @@ func (r *relays) lastConn() grpc.ClientConnInterface {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.all[r.last].conn
+}
+
+// callLeases makes one call about a lease. After a failure, the next call goes to the next relay, which may reach other servers.
+func (r *relays) callLeases(ctx context.Context, request *leasepb.Request) (*leasepb.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+
+	at := r.leasing.Load()
+	answer, err := leasepb.NewLeasesClient(r.all[at].conn).Call(ctx, request)
+	if err != nil {
+		r.leasing.Store((at + 1) % int32(len(r.all)))
+		return nil, fmt.Errorf("relay %s: %s", r.all[at].address, status.Convert(err).Message())
+	}
+	return answer, nil
 }
 
 // state returns the address of the relay in use, or why none answers.

@@ -23,6 +23,8 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/sidecar/internal/instance"
+	"pentad.dev/pentad/sidecar/internal/runner"
 	"pentad.dev/pentad/sidecar/primary"
 	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/unitization/shed"
@@ -59,13 +61,24 @@ type Sidecar struct {
 	guard  *guard.Guard
 	jobs   *jobs
 	writes *writes
+	// renewal is nil without Config.Renew. runner is nil without a program, and instance also if that takes no requests.
+	renewal  *join.Renewal
+	runner   *runner.Runner
+	instance *instance.Instance
 	// socket serves xDS, SDS, the guard and the limit, and loopback xDS only.
 	socket, loopback *grpc.Server
 	streams          atomic.Int32
 }
 
 // New opens the data folder and the listeners, and Run closes them. If New fails, it leaves nothing open.
-func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
+func New(config Config, log *slog.Logger) (*Sidecar, error) {
+	if config.Run != nil {
+		return nil, process.Usagef("run: describes a program, and pentad sidecar starts none: use pentad run --config FILE -- COMMAND")
+	}
+	return openSidecar(config, log)
+}
+
+func openSidecar(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	s := &Sidecar{config: config, log: log, metrics: process.NewMetrics()}
 	defer func() {
 		if err != nil {
@@ -78,17 +91,13 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	if s.dir, err = process.OpenDataDir(config.DataDir, "sidecar "+s.identity.ID().Name); err != nil {
 		return nil, err
 	}
-	addresses := map[string]string{"socket": config.Listen.Socket}
-	for name, address := range map[string]string{"xds": config.Listen.XDS, "admin": config.Listen.Admin, "jobs": config.Listen.Jobs} {
-		if address != "" {
-			addresses[name] = address
-		}
-	}
-	for _, store := range config.Stores {
-		addresses[listenerOf(store)] = store.Listen
-	}
-	if s.listeners, err = process.Listen(addresses); err != nil {
+	if s.listeners, err = process.Listen(config.addresses()); err != nil {
 		return nil, err
+	}
+	if config.Renew {
+		if s.renewal, err = join.NewRenewal(config.DataDir, s.identity, join.Relays(config.Relays), nil, log, s.metrics); err != nil {
+			return nil, err
+		}
 	}
 	if s.relays, err = dialRelays(config.Relays, s.identity, log); err != nil {
 		return nil, err
@@ -99,6 +108,8 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	if s.secrets, err = newSecrets(s.identity, log); err != nil {
 		return nil, err
 	}
+	s.openForwarders()
+	s.openInstance()
 	if err = s.openGuard(); err != nil {
 		return nil, err
 	}
@@ -109,7 +120,6 @@ func New(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	if s.shedder, err = newShedder(config.Shed, service, s.metrics); err != nil {
 		return nil, err
 	}
-	s.openForwarders()
 	s.serveGRPC()
 	s.metrics.MustRegister(s.identity.Gauge(),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "pentad_sidecar_streams", Help: "Open xDS and SDS streams of data planes."},
@@ -183,13 +193,16 @@ type Status struct {
 	Shed shed.Stats `json:"shed"`
 	// Stores says where the connections to each store go.
 	Stores []primary.Status `json:"stores,omitempty"`
+	// Renewal is missing unless the sidecar renews its certificate, and Run unless it runs a program.
+	Renewal *join.Status `json:"renewal,omitempty"`
+	Run     *RunStatus   `json:"run,omitempty"`
 }
 
 func (s *Sidecar) status() any {
 	relay, err := s.relays.state()
 	now := Status{
 		Version: process.Version(), Identity: s.identity.ID().String(), Expires: s.identity.Expires(), Relay: relay, Streams: s.streams.Load(),
-		Stored: s.store.count(), Guard: s.guardStatus(), Shed: s.shedder.limiter.Stats(),
+		Stored: s.store.count(), Guard: s.guardStatus(), Shed: s.shedder.limiter.Stats(), Renewal: s.renewal.Status(), Run: s.runStatus(),
 	}
 	if err != nil {
 		now.Problem = err.Error()
@@ -207,6 +220,9 @@ func (s *Sidecar) ready() error {
 		if err := g.Ready(); err != nil {
 			return err
 		}
+	}
+	if s.instance != nil {
+		return errors.Join(s.instance.Healthy(), s.storesKnown())
 	}
 	if len(s.forwarders) > 0 {
 		return s.storesKnown()
@@ -261,7 +277,12 @@ func (s *Sidecar) serve(ctx context.Context) error {
 		s.loopback.Stop()
 		return nil
 	})
-	group.Go(func() error { return stopped(s.socket.Serve(s.listeners["socket"])) })
+	if socket := s.listeners["socket"]; socket != nil {
+		group.Go(func() error { return stopped(s.socket.Serve(socket)) })
+	}
+	if s.instance != nil {
+		group.Go(func() error { return s.instance.Run(ctx) })
+	}
 	if loopback := s.listeners["xds"]; loopback != nil {
 		group.Go(func() error { return stopped(s.loopback.Serve(netutil.LimitListener(loopback, maxConnections))) })
 	}
@@ -275,10 +296,10 @@ func stopped(err error) error {
 	return err
 }
 
-// renew renews the certificate of a pod. Outside Kubernetes, an administrator replaces the files.
+// renew renews the certificate, unless an administrator replaces its files.
 func (s *Sidecar) renew(ctx context.Context) error {
 	if s.config.Pod == nil {
-		return nil
+		return s.renewal.Run(ctx)
 	}
 	select {
 	case <-ctx.Done():

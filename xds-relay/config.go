@@ -26,6 +26,8 @@ type Config struct {
 	Certificates identity.Files `json:"certificates,omitzero"`
 	// Join lets the servers sign the relay's certificate. It replaces Certificates.
 	Join *join.Config `json:"join,omitempty"`
+	// Renew makes the relay renew the certificate in Certificates, and keep the new ones in DataDir.
+	Renew bool `json:"renew,omitempty"`
 	// Servers lists all federation servers. The relay prefers those in its own center, then those in its region.
 	Servers []Peer `json:"servers"`
 	// Upstreams lists other xDS servers, whose resources the relay caches and adds to its own.
@@ -59,6 +61,7 @@ func (c *Config) Validate() error {
 		process.Address("listen.grpc", c.Listen.GRPC),
 		process.Address("listen.admin", c.Listen.Admin),
 		c.Join.Validate(c.Certificates),
+		c.Join.ValidateRenew(c.Renew),
 		c.Join.ValidateServers(c.joinAddresses()),
 		c.Upstreams.Validate(),
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/process"
 )
 
@@ -15,7 +16,7 @@ func (c *Config) Check() (unchecked []string, err error) {
 
 // loadIdentity reads the certificate, and checks that it was issued to this process.
 func (c *Config) loadIdentity() (*identity.Source, error) {
-	source, err := identity.Load(c.Certificates)
+	source, err := identity.Load(c.certificateFiles())
 	if err != nil {
 		return nil, process.Usagef("certificates: %w", err)
 	}
@@ -24,4 +25,12 @@ func (c *Config) loadIdentity() (*identity.Source, error) {
 		return nil, process.Usagef("certificates.cert: %s is for %s, this relay is %s", c.Certificates.Cert, source.ID(), want)
 	}
 	return source, nil
+}
+
+// certificateFiles returns the files of the certificate in use.
+func (c *Config) certificateFiles() identity.Files {
+	if c.Renew {
+		return join.Newest(c.Certificates, c.DataDir)
+	}
+	return c.Certificates
 }

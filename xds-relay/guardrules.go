@@ -59,3 +59,14 @@ func (l reservingLease) Answer(ctx context.Context, ask *permitpb.Ask) (*permitp
 	}
 	return answer, err
 }
+
+// storelessUnits returns the units whose late writes no fence stops, sorted.
+func storelessUnits(spec *v1alpha1.UnitizationSpec) (names []string) {
+	for _, unit := range spec.Units {
+		if unit.Type.Owns() && unit.Store == "" {
+			names = append(names, unit.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

@@ -14,15 +14,18 @@ import (
 // Enrol gets the relay's certificate from the servers if the configuration has a token and there is no certificate yet, and sets
 // Certificates to its files. It returns when a server has answered, or ctx ends. Call it before New.
 func (c *Config) Enrol(ctx context.Context, log *slog.Logger) (err error) {
+	if c.Renew {
+		c.Certificates, err = join.Adopt(c.Certificates, c.DataDir)
+	}
 	if c.Join != nil {
 		c.Certificates, err = c.Join.Obtain(ctx, c.DataDir, string(identity.RoleRelay)+"/"+c.Cluster+"/"+c.Name, c.joinAddresses(), log)
 	}
 	return err
 }
 
-// newRenewal renews the certificate if the servers signed it. Otherwise it returns nil.
+// newRenewal renews the certificate if the configuration asks for that. Otherwise it returns nil.
 func (r *Relay) newRenewal(metrics prometheus.Registerer) (*join.Renewal, error) {
-	if r.config.Join == nil {
+	if r.config.Join == nil && !r.config.Renew {
 		return nil, nil
 	}
 	var servers []join.Server

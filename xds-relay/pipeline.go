@@ -118,6 +118,8 @@ func rulesOf(declared []catalog.Rules) *permitpb.RulesResponse {
 	out := &permitpb.RulesResponse{}
 	for _, d := range declared {
 		r := &permitpb.Rules{Unitization: d.Unitization, Shards: uint32(d.Spec.Shards)}
+		r.HoldMs = uint32(d.Spec.HoldTimeout().Milliseconds())
+		r.StorelessUnits = storelessUnits(d.Spec)
 		if key := d.Spec.Key; key != nil {
 			r.Header, r.SkipDigits, r.KeyForm = key.Header, uint32(key.SkipDigits), string(key.Form)
 			switch key.Function {

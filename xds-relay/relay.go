@@ -55,6 +55,7 @@ type Relay struct {
 	cut       *cut.Cut
 	permits   *permits
 	loads     *loads
+	forwarder *forwarder
 
 	problemsGauge *prometheus.GaugeVec
 	plainCalls    plainCalls
@@ -137,6 +138,9 @@ func New(config Config, log *slog.Logger) (_ *Relay, err error) {
 	if err = r.openLoads(metrics); err != nil {
 		return nil, err
 	}
+	if err = r.openForwarder(); err != nil {
+		return nil, err
+	}
 	r.serveGRPC()
 	return r, nil
 }
@@ -173,6 +177,7 @@ func (r *Relay) serveGRPC() {
 	r.loads.server.Register(r.grpc)
 	lrs.GatewayLog{Authorize: r.onlyGateways, Service: render.LoggedService, Add: r.notePlainCall}.Register(r.grpc)
 	members.Register(r.grpc, r.upstream.Set())
+	r.forwarder.register(r.grpc)
 	permitpb.RegisterPermitsServer(r.grpc, r.permits.server)
 }
 
@@ -257,6 +262,9 @@ func (r *Relay) Run(ctx context.Context) error {
 
 func (r *Relay) close() {
 	r.listeners.Close()
+	if r.forwarder != nil {
+		r.forwarder.close()
+	}
 	if r.dir != nil {
 		r.dir.Close()
 	}

@@ -40,8 +40,9 @@ var (
 
 // Values of Request.State.
 const (
-	stateReady    = "Ready"
-	stateDraining = "Draining"
+	stateReady     = "Ready"
+	stateDraining  = "Draining"
+	stateUnhealthy = "Unhealthy"
 )
 
 // Request is what a caller says about its instance.
@@ -54,7 +55,7 @@ type Request struct {
 	Address string `json:"address,omitempty"`
 	// TTL is how long the instance stays without a renewal. The default is 30s.
 	TTL string `json:"ttl,omitempty"`
-	// State is Ready or Draining. The default is Ready.
+	// State is Ready, Draining or Unhealthy. The default is Ready.
 	State  string            `json:"state,omitempty"`
 	Weight *int64            `json:"weight,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
@@ -128,7 +129,7 @@ func (i *Instance) validate(s *Service) error {
 	if i.TTL.Duration < minTTL || i.TTL.Duration > maxTTL {
 		errs = append(errs, field.Invalid(field.NewPath("ttl"), i.TTL.Duration.String(), fmt.Sprintf("must be between %s and %s", minTTL, maxTTL)))
 	}
-	if states := []string{stateReady, stateDraining}; !slices.Contains(states, i.State) {
+	if states := []string{stateReady, stateDraining, stateUnhealthy}; !slices.Contains(states, i.State) {
 		errs = append(errs, field.NotSupported(field.NewPath("state"), i.State, states))
 	}
 	if i.Weight < 1 || i.Weight > model.MaxWeight {
@@ -152,8 +153,11 @@ func (i *Instance) endpoint() (ports map[string]uint32, e *modelpb.Endpoint) {
 	for name, number := range i.Ports {
 		ports[name] = uint32(number)
 	}
-	if i.State == stateDraining {
+	switch i.State {
+	case stateDraining:
 		e.State = modelpb.EndpointState_ENDPOINT_STATE_DRAINING
+	case stateUnhealthy:
+		e.State = modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY
 	}
 	if len(i.Labels) > 0 {
 		e.Details = &modelpb.EndpointDetails{Labels: i.Labels}

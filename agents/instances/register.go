@@ -225,7 +225,11 @@ func fromSlice(slice *modelpb.EndpointSlice) (instances []*Instance) {
 		for at, name := range slice.GetPortNames() {
 			i.Ports[name] = int64(e.GetPorts()[at])
 		}
-		if e.GetState() != modelpb.EndpointState_ENDPOINT_STATE_READY {
+		switch e.GetState() {
+		case modelpb.EndpointState_ENDPOINT_STATE_READY:
+		case modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY:
+			i.State = stateUnhealthy
+		default:
 			i.State = stateDraining
 		}
 		instances = append(instances, i)

@@ -37,11 +37,15 @@ var lateFields = map[string][]lateField{
 		{4, "spec.capacity", func(o Object) bool { return o.(*ServicePolicy).Spec.Capacity != nil }},
 	},
 	KindUnitization: {
+		{6, "spec.hold", func(o Object) bool { return o.(*Unitization).Spec.Hold != nil }},
 		{6, "spec.units[].additionalStores", hasAdditionalStores},
 		{5, "spec.reservedKeys", func(o Object) bool { return o.(*Unitization).Spec.ReservedKeys != nil }},
 		{5, "spec.key.function: CRC32", hashesKeys},
 		{4, "spec.services[].reads: HTTP", hasHTTPReads},
 		{4, "spec.keySources", func(o Object) bool { return len(o.(*Unitization).Spec.KeySources) > 0 }},
+	},
+	KindRecoveryPlan: {
+		{6, "spec.otherState", func(o Object) bool { return len(o.(*RecoveryPlan).Spec.OtherState) > 0 }},
 	},
 	KindStore: {
 		{FailoverLevel, "spec.failover", func(o Object) bool { return o.(*Store).Spec.Failover != nil }},

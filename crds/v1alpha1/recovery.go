@@ -102,6 +102,10 @@ type RecoveryStatus struct {
 	// objectives are copied from the plan.
 	// +optional
 	Objectives Objectives `json:"objectives,omitzero"`
+	// otherState is copied from the plan.
+	// +optional
+	// +listType=atomic
+	OtherState []OtherState `json:"otherState,omitempty"`
 	// failbackAfter is copied from the plan.
 	// +optional
 	FailbackAfter metav1.Duration `json:"failbackAfter,omitzero"`

@@ -36,6 +36,11 @@ type RecoveryPlanSpec struct {
 	// stages run in order. A failback reverses them.
 	// +listType=atomic
 	Stages []RecoveryStage `json:"stages"`
+	// otherState lists up to 64 things that applications keep outside their stores, such as uploaded files. Pentad doesn't move them.
+	// Readiness and reports say for each whether a hook covers it.
+	// +optional
+	// +listType=atomic
+	OtherState []OtherState `json:"otherState,omitempty"`
 	// failbackAfter is how long the place must be in contact without a break before a failback moves anything: 0s to 24h.
 	// +optional
 	// +default="2m30s"

@@ -33,6 +33,7 @@ func validateRecoveryPlan(p *RecoveryPlan) field.ErrorList {
 		validateRecoveryTime(path.Child("objectives", "rpo"), spec.Objectives.RPO, 0),
 		validateRecoveryTime(path.Child("failbackAfter"), spec.FailbackAfter, 0),
 		validateRecoveryStages(path.Child("stages"), spec.Stages),
+		validateOtherState(path.Child("otherState"), spec),
 	)
 	if d, path := spec.Drill, path.Child("drill"); d != nil {
 		if d.Schedule == "" {

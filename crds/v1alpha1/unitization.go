@@ -59,6 +59,10 @@ type UnitizationSpec struct {
 	// permit sets the lifetime of permits.
 	// +optional
 	Permit PermitTerms `json:"permit,omitempty"`
+	// hold makes guards keep requests waiting during a switchover, instead of refusing them. It needs guard. Write `hold: {}` for the
+	// defaults.
+	// +optional
+	Hold *HoldTerms `json:"hold,omitempty"`
 }
 
 // KeyFunction maps a key to a shard.

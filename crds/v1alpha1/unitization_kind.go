@@ -75,6 +75,9 @@ func DefaultUnitization(unitization *Unitization) {
 	if spec.Permit.Duration == nil {
 		spec.Permit.Duration = &metav1.Duration{Duration: DefaultPermit}
 	}
+	if spec.Hold != nil {
+		defaultDuration(&spec.Hold.Timeout, defaultHoldTimeout)
+	}
 }
 
 func validateUnitizationDelete(unitization *Unitization, _ Lookup) field.ErrorList {

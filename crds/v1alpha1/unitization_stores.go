@@ -17,6 +17,9 @@ const (
 	UnusedStoresAnnotation = "pentad.dev/unused-stores"
 )
 
+// LabelUnusedStore is on an instance whose program has never connected to the local address of the Store in the label's value.
+const LabelUnusedStore = "pentad.dev/unused-store"
+
 // AllStores returns the names of the unit's stores in a new slice: Store, and then AdditionalStores. It returns nil
 // for a unit without a store.
 func (u *Unit) AllStores() []string {

@@ -46,6 +46,7 @@ func ValidateUnitization(unitization *Unitization) field.ErrorList {
 	errs = append(errs, validateUnits(path.Child("units"), spec)...)
 	errs = append(errs, validateServices(path.Child("services"), spec)...)
 	errs = append(errs, validateEnum(path.Child("isolation"), spec.Isolation, IsolationStop, IsolationKeep)...)
+	errs = append(errs, validateHold(path.Child("hold"), spec)...)
 	return append(errs, validatePermit(path.Child("permit", "duration"), spec.Permit)...)
 }
 

@@ -341,6 +341,11 @@ func (in GatewayRoutes) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in HoldTerms) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.HoldTerms"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ImportancePercent) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.ImportancePercent"
 }
@@ -448,6 +453,11 @@ func (in OldPrimary) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in OnSilence) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.OnSilence"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in OtherState) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.OtherState"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -133,7 +133,7 @@ func (in *intent) bind(u *unitization, bound bool, touched changes) {
 
 // common returns the part of Units that all services of a Unitization have in common.
 func common(u *unitization) Units {
-	out := Units{Unitization: u.name, Shards: int(u.spec.Shards)}
+	out := Units{Unitization: u.name, Shards: int(u.spec.Shards), Hold: u.spec.Hold != nil}
 	if u.spec.Key != nil {
 		out.Header = u.spec.Key.Header
 	}

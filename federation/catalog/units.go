@@ -29,6 +29,8 @@ type Units struct {
 	Wanted []string
 	// Cells holds the candidates: every cell of every unit, by name.
 	Cells []*Cell
+	// Hold says that guards keep the requests for frozen shards waiting, so that routes must not refuse them.
+	Hold bool
 	// Refused is why no call may be routed: the records don't say which unit owns the shards. It is empty if they do.
 	Refused string
 }
@@ -85,7 +87,7 @@ func (u *Units) Alike(o *Units) bool {
 		return u == o
 	}
 	return u.Unitization == o.Unitization && u.Type == o.Type && u.Shards == o.Shards && u.Header == o.Header &&
-		u.Epoch == o.Epoch && u.Refused == o.Refused && slices.Equal(u.Reads, o.Reads) &&
+		u.Epoch == o.Epoch && u.Refused == o.Refused && u.Hold == o.Hold && slices.Equal(u.Reads, o.Reads) &&
 		slices.EqualFunc(u.Ranges, o.Ranges, Range.equal) && slices.EqualFunc(u.Cells, o.Cells, (*Cell).samePlace)
 }
 

@@ -128,6 +128,7 @@ func (l *leadership) heard(state switchover.State) heard {
 	view := l.cfg.Machine.View()
 	h.unserved, h.level = l.cfg.Unserved, v1alpha1.EstateLevel(view.Lookup())
 	h.awaitingStore = l.cfg.AwaitingStore
+	h.drainLimits = map[string]time.Duration{}
 	h.reconnect = l.cfg.Reconnect
 	h.healthCheckWait = l.cfg.HealthCheckWait
 	h.unready, h.redStores = l.cfg.Unready, l.cfg.RedStores
@@ -150,6 +151,9 @@ func (l *leadership) heard(state switchover.State) heard {
 		}
 		if deadline, ok := deadline(view, name); ok {
 			h.deadlines[name] = deadline
+		}
+		if o.Phase == switchover.PhaseFrozen {
+			h.drainLimits[name] = drainLimit(view.Lookup(), o.Plan)
 		}
 	}
 	if l.relaysAwaited && !awaited {

@@ -42,6 +42,8 @@ type heard struct {
 	reports []report
 	// deadlines holds, by switchover, when it rolls back by itself.
 	deadlines map[string]time.Time
+	// drainLimits holds the result of drainLimit for each frozen switchover.
+	drainLimits map[string]time.Duration
 	// wall is the time of day. Only deadlines use it; all other times are monotonic.
 	wall time.Time
 	// term is the leader's term.
@@ -137,6 +139,9 @@ func (n *round) advance(o *switchover.Switchover) {
 			n.freeze(o, n.memory.phases[phaseKey{o.UID, o.Phase}]) // the end of that wait renews the sighting
 		}
 	case switchover.PhaseFrozen, switchover.PhaseFencing:
+		if n.drainedTooSlowly(o, seen) {
+			return
+		}
 		n.waitOut(o) // the end of the old store's permit also proves that the store is fenced
 	case switchover.PhaseCaughtUp:
 		n.commit(o, seen)

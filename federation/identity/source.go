@@ -214,6 +214,15 @@ func (s *Source) remind(log *slog.Logger, now time.Time) {
 	}
 }
 
+// Life returns for how long a certificate was issued. It doesn't count the time by which the certificate was backdated.
+func Life(cert *x509.Certificate) time.Duration {
+	life := cert.NotAfter.Sub(cert.NotBefore)
+	if life > Backdate {
+		life -= Backdate
+	}
+	return life
+}
+
 // EndsSoon reports whether a certificate should have been renewed: less than 30 days and less than a third of its
 // validity are left.
 func EndsSoon(cert *x509.Certificate, now time.Time) bool {

@@ -66,6 +66,8 @@ func (e *entry) execute(command *intentpb.Command) Result {
 		return e.stepShift(o.StepShift)
 	case *intentpb.Command_DecideShift:
 		return e.decideShift(o.DecideShift)
+	case *intentpb.Command_ChangeLease:
+		return e.changeLease(o.ChangeLease, command.GetId())
 	}
 	return e.transition(command)
 }

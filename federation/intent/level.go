@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
+	"pentad.dev/pentad/internal/control/joblease"
 )
 
 const (
@@ -77,6 +78,8 @@ func levelOf(command *intentpb.Command) uint32 {
 		if len(o.StoreReports.GetObservations()) > 0 {
 			return v1alpha1.AdoptionLevel
 		}
+	case *intentpb.Command_ChangeLease:
+		return joblease.Level
 	case *intentpb.Command_Resync:
 		return degradedLevel
 	case *intentpb.Command_RaiseLevel:

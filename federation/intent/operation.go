@@ -33,6 +33,8 @@ func checkOperation(command *intentpb.Command) error {
 		return checkUpdateStatus(o.UpdateStatus)
 	case *intentpb.Command_Act:
 		return checkAct(o.Act)
+	case *intentpb.Command_ChangeLease:
+		return checkLeaseChange(o.ChangeLease)
 	}
 	return checkTransition(command)
 }

@@ -86,6 +86,8 @@ type decodedSnapshot struct {
 	lastServer, lastToken string
 	// lastInvitation is the hash of the last invitation, and lastIdentity the name of the last identity.
 	lastInvitation, lastIdentity string
+	// lastLease is the key of the last lease.
+	lastLease string
 	// owned is true if the snapshot contained the ownership. The oldest snapshots have none.
 	owned bool
 	trail []string
@@ -111,6 +113,8 @@ func (p *decodedSnapshot) add(frame *intentpb.Frame) error {
 		return p.addInvitation(part.Invitation)
 	case *intentpb.Frame_Identity:
 		return p.addIdentity(part.Identity)
+	case *intentpb.Frame_Lease:
+		return p.addLease(part.Lease)
 	case *intentpb.Frame_Cluster:
 		return p.addExpiry(part.Cluster)
 	case *intentpb.Frame_Object:
@@ -168,7 +172,7 @@ func (p *decodedSnapshot) complete() error {
 		return fmt.Errorf("%w: it has %d objects and %d answers, but its header says %d and %d",
 			ErrSnapshot, objects, answers, p.header.GetObjects(), p.header.GetAnswers())
 	}
-	if err := errors.Join(p.completeMembers(), p.completeIdentities()); err != nil {
+	if err := errors.Join(p.completeMembers(), p.completeIdentities(), p.completeLeases()); err != nil {
 		return err
 	}
 	var err error

@@ -60,12 +60,14 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		Level: s.state.members.level, Founded: s.state.members.founded,
 		Servers: uint64(len(s.state.members.servers)), Tokens: uint64(len(s.state.members.tokens)),
 		Invitations: uint64(len(s.state.identities.invitations)), Identities: uint64(s.state.identities.known.Len()),
+		Leases: uint64(s.state.leases.Len()),
 	}}})
 	if !s.broken.has(brokenOwnershipNotSaved) {
 		out.ownership(s.state.ownership)
 	}
 	out.members(s.state.members)
 	out.identities(s.state.identities)
+	out.leases(s.state.leases)
 	s.each(func(object *Object) bool {
 		out.frame(&intentpb.Frame{Part: &intentpb.Frame_Object{Object: object.proto()}})
 		return out.err == nil

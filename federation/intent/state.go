@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/internal/control/joblease/leasepb"
 	"pentad.dev/pentad/internal/foundation/audit"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -34,7 +35,9 @@ type state struct {
 	members   membership
 	// identities holds the known and the revoked certificates.
 	identities identities
-	trail      audit.Trail
+	// leases holds the leases of jobs, by joblease.Key.
+	leases tree[*leasepb.Lease]
+	trail  audit.Trail
 }
 
 func newState() state {

@@ -65,6 +65,9 @@
 //   - Application.status: volumes. The replicas of a divided workload return to their volumes after its total has changed.
 //   - A Disaster needs no acceptDataLoss for an asynchronous store that keeps its primary.
 //   - Between processes: a signed task says whether its Disaster has BreakGlass. Keepers of level 6 get that field at every level.
+//   - Unitization.spec: hold. RecoveryPlan.spec and Recovery.status: otherState.
+//   - The command ChangeLease, for jobs that run once in a unit. Snapshots contain the leases.
+//   - Between processes: relays pass on the leases of jobs and the renewals of workloads' certificates.
 //   - Load reports: a relay's problems say in fields whether routes leave out a LoadTest or a TrafficShift.
 //
 // All new features of a release have the same, next level.

@@ -20,6 +20,7 @@ import (
 	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/level"
 	"pentad.dev/pentad/federation/server/internal/issuing"
+	"pentad.dev/pentad/internal/control/joblease/leasepb"
 	"pentad.dev/pentad/unitization/keeper/keeperpb"
 )
 
@@ -65,16 +66,18 @@ func (c clusterCredentials) GetRequestMetadata(context.Context, ...string) (map[
 // RequireTransportSecurity implements credentials.PerRPCCredentials. The cluster's id is not secret.
 func (clusterCredentials) RequireTransportSecurity() bool { return false }
 
-// signingCalls are the unary calls that don't come from servers, with the roles that may make them.
-var signingCalls = map[string][]identity.Role{
-	identitypb.Renewal_Renew_FullMethodName:        {identity.RoleAgent, identity.RoleRelay},
-	identitypb.Confirmation_Confirm_FullMethodName: {identity.RoleAgent, identity.RoleRelay},
-	identitypb.Pods_Sign_FullMethodName:            {identity.RoleAgent},
-	linkpb.Link_Content_FullMethodName:             {identity.RoleAgent},
-	keeperpb.Tasks_Sign_FullMethodName:             {identity.RoleAgent},
+// memberCalls are the unary calls that don't come from servers, with the roles that may make them.
+var memberCalls = map[string][]identity.Role{
+	identitypb.Renewal_Renew_FullMethodName:         {identity.RoleAgent, identity.RoleRelay},
+	identitypb.Confirmation_Confirm_FullMethodName:  {identity.RoleAgent, identity.RoleRelay},
+	identitypb.WorkloadRenewal_Renew_FullMethodName: {identity.RoleRelay},
+	leasepb.Leases_Call_FullMethodName:              {identity.RoleRelay},
+	identitypb.Pods_Sign_FullMethodName:             {identity.RoleAgent},
+	linkpb.Link_Content_FullMethodName:              {identity.RoleAgent},
+	keeperpb.Tasks_Sign_FullMethodName:              {identity.RoleAgent},
 }
 
-// interceptUnary authorizes unary calls. They come from other servers, except those for certificates, signed tasks and releases.
+// interceptUnary authorizes unary calls. They come from other servers, except those for certificates, signed tasks, releases and leases.
 func (s *admission) interceptUnary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler,
 ) (any, error) {
@@ -82,7 +85,7 @@ func (s *admission) interceptUnary(
 	if err != nil {
 		return nil, status.Error(codes.Unauthenticated, err.Error())
 	}
-	if roles := signingCalls[info.FullMethod]; roles != nil {
+	if roles := memberCalls[info.FullMethod]; roles != nil {
 		if !slices.Contains(roles, caller.Role) {
 			return nil, status.Errorf(codes.PermissionDenied, "%s may not call %s: it must have one of the roles %v", caller, info.FullMethod, roles)
 		}

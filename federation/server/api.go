@@ -99,6 +99,7 @@ func (s *Server) openHandlers() (http.Handler, error) {
 		},
 		Tokens:     &handlers.Tokens{Replica: s.replica},
 		Stores:     &handlers.Stores{Replica: s.replica, Observer: s.observer},
+		Jobs:       &handlers.Jobs{Replica: s.replica, About: s.observer.About},
 		Kinds:      &handlers.Kinds{Replica: s.replica, Controllers: s.controllers, About: s.observer.About},
 		Backup:     &handlers.Backup{Take: s.backUp, Sent: &s.backedUp, Log: s.log},
 		Load:       s.loadHistory,

@@ -156,6 +156,7 @@ func NewCore(config Config, env Environment, log *slog.Logger) (_ *Core, err err
 		return nil, err
 	}
 	s.openControllers()
+	s.serveLeases()
 	intentpb.RegisterLoadTestsServer(s.grpc, s.heartbeats())
 	return s, nil
 }

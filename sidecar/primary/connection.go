@@ -52,6 +52,7 @@ func (f *Forwarder) accept(ctx context.Context, workers *sync.WaitGroup) {
 			warn("refused a connection: raise maxConnections, or use a smaller pool", "maxConnections", f.cfg.Store.MaxConnections)
 			_ = client.Close()
 		default:
+			f.used.Store(true)
 			f.connections.Add(1)
 			f.metrics.connections.Inc()
 			workers.Go(func() {

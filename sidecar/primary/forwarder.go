@@ -23,7 +23,7 @@ import (
 	"pentad.dev/pentad/xds-relay/members/memberspb"
 )
 
-// Config configures a Forwarder. All fields are required.
+// Config configures a Forwarder. All fields except Changed are required.
 type Config struct {
 	Store Store
 	// Listener is bound to Store.Listen. Run closes it.
@@ -35,6 +35,8 @@ type Config struct {
 	Identity *identity.Source
 	Metrics  *Metrics
 	Log      *slog.Logger
+	// Changed is called when connections begin to go elsewhere. It must not block, or call the Forwarder.
+	Changed func()
 }
 
 // Forwarder forwards the connections of one store.
@@ -47,6 +49,8 @@ type Forwarder struct {
 	// unsaved has a value when the choice has changed.
 	unsaved     chan struct{}
 	connections atomic.Int64
+	// used says that a client has connected since the start.
+	used atomic.Bool
 
 	mu     sync.Mutex
 	choice choice
@@ -88,8 +92,14 @@ func New(cfg Config) *Forwarder {
 	return f
 }
 
-func (f *Forwarder) path() string {
-	return filepath.Join(f.cfg.Folder, "store-"+f.cfg.Store.Label()+".json")
+func (f *Forwarder) path() string { return f.cfg.Store.fileIn(f.cfg.Folder) }
+
+func (s Store) fileIn(folder string) string { return filepath.Join(folder, "store-"+s.Label()+".json") }
+
+// SavedToken returns the highest token that the Forwarder with this folder has seen, or 0. The Forwarder may run in another process.
+func (s Store) SavedToken(folder string) uint64 {
+	c, _ := load(s.fileIn(folder))
+	return c.Token
 }
 
 func load(path string) (c choice, err error) {
@@ -167,6 +177,9 @@ func (f *Forwarder) update(change func()) {
 	}
 	f.route.cancel()
 	f.route = newRoute(to)
+	if f.cfg.Changed != nil {
+		f.cfg.Changed()
+	}
 	if to == (member{}) {
 		f.metrics.open.Set(0)
 		f.log.Warn("no member is open, so connections wait", "token", f.choice.Token)
@@ -181,6 +194,12 @@ func (f *Forwarder) currentRoute() *route {
 	defer f.mu.Unlock()
 	return f.route
 }
+
+// HasPrimary reports whether new connections go to a member at once.
+func (f *Forwarder) HasPrimary() bool { return f.currentRoute().to != member{} }
+
+// Used reports whether a client has connected since the start.
+func (f *Forwarder) Used() bool { return f.used.Load() }
 
 // Ready returns an error until the members are known. It doesn't depend on a primary, or each switchover would make all pods unready.
 func (f *Forwarder) Ready() error {

@@ -37,6 +37,8 @@ const (
 	readingStream streamKind = iota
 	// writingStream ends during the freeze, which would otherwise wait for its handler without end.
 	writingStream
+	// writingEvents is an event stream that answers a GET, and that isn't declared as a read. It ends like writingStream, or with hold at once.
+	writingEvents
 	// writingSocket ends as soon as the guard would refuse a write, because the guard doesn't see its messages.
 	writingSocket
 )
@@ -101,6 +103,20 @@ func (all *followers) note(m *owned, shard int) {
 	}
 	if sp := &m.spans[m.index[shard]]; sp.open || sp.frozen && sp.left {
 		all.until[shard] = all.sweeps + sweepsLate
+	}
+}
+
+// endFrozenStreams ends the WebSockets and event streams for which a freeze would wait. With hold, they need no pause: a caller that
+// opens its stream again at once waits for the new owner.
+func (g *Guard) endFrozenStreams(m *owned) {
+	all := &g.followers
+	all.mu.Lock()
+	defer all.mu.Unlock()
+
+	for f := range all.open {
+		if (f.kind == writingEvents || f.kind == writingSocket) && f.shard < len(m.index) && m.spans[m.index[f.shard]].frozen {
+			f.end(ErrMoved)
+		}
 	}
 }
 

@@ -24,9 +24,11 @@ func (g *Guard) serveFollowed(next http.Handler, w http.ResponseWriter, r *http.
 		return
 	}
 	shards := r.Header.Values(HeaderShard)
-	follow := func(ctx context.Context) (context.Context, func()) {
-		return g.follow(ctx, shards, streamKindOf(read, socket))
+	kind := streamKindOf(read, socket)
+	if kind == writingStream && r.Method == http.MethodGet {
+		kind = writingEvents
 	}
+	follow := func(ctx context.Context) (context.Context, func()) { return g.follow(ctx, shards, kind) }
 	ctx, stop := follow(r.Context())
 	defer stop()
 	if socket {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
 	"pentad.dev/pentad/unitization/permit"
 	"pentad.dev/pentad/unitization/permit/permitpb"
@@ -55,6 +56,9 @@ type Config struct {
 	// Limiter makes the interceptors and Handler shed overload by importance. A request passes it before the guard checks the permit,
 	// so a request that waits delays no freeze. With nil, there is no limit.
 	Limiter *shed.Limiter
+	// Ready returns why the workload can't serve a request now, or nil. Handler and the unary interceptor call it for each request, and
+	// treat an error like a freeze. Call Guard.Recheck when its result changes. It may be nil.
+	Ready func() error
 	// Dial may be nil.
 	Dial stream.Dialer
 	// Log may be nil.
@@ -109,14 +113,17 @@ type Guard struct {
 	idle chan struct{}
 	// keyless says that a writer has shown no key since the state was last replaced.
 	keyless atomic.Bool
-	// followers has its own lock.
+	// followers and room have their own locks.
 	followers followers
+	room      waitingRoom
 
 	mu sync.Mutex
 	// tables contains the routing rules. It is nil before the first ones.
 	tables *route.Tables
 	// received is the message from which tables was compiled. It is nil if a later one was ignored.
 	received *permitpb.RulesResponse
+	// taken is the last message that was compiled into tables.
+	taken *permitpb.RulesResponse
 	// newRules is closed and replaced when tables changes.
 	newRules chan struct{}
 	// reported contains the freezes in the last request.
@@ -138,6 +145,9 @@ type state struct {
 	all map[string]*owned
 	// draining says that the guard admits no more writes, for good.
 	draining bool
+	// hold is how long a request may wait, and storeless says that the unit of the guard's first cell has no Store.
+	hold      time.Duration
+	storeless bool
 	marks
 }
 
@@ -159,6 +169,7 @@ func New(cfg Config) (*Guard, error) {
 	cfg.Cells = slices.Clone(cfg.Cells)
 	g := &Guard{cfg: cfg, wakes: make(chan struct{}, 1), idle: make(chan struct{}, 1), doors: map[door]bool{},
 		ending: time.NewTimer(time.Hour), newRules: make(chan struct{})}
+	g.room.exit = rate.NewLimiter(releasedPerSecond, releasedAtOnce)
 	g.state.Store(&state{})
 	var err error
 	g.client, err = stream.NewClient(stream.ClientConfig{
@@ -271,7 +282,18 @@ func (g *Guard) replace(s *state) {
 		}
 	}
 	g.refreshMarks(&s.marks, table)
+
+	s.hold, s.storeless = 0, false
+	for _, rules := range g.taken.GetRules() {
+		if table != nil && rules.GetUnitization() == table.Unitization() {
+			unit, _, _ := strings.Cut(g.cfg.Cells[0], ".")
+			s.hold = time.Duration(rules.GetHoldMs()) * time.Millisecond
+			s.storeless = slices.Contains(rules.GetStorelessUnits(), unit)
+		}
+	}
+
 	g.state.Store(s)
+	g.Recheck()
 }
 
 // takeRules receives the routing rules from the relay. Invalid rules only end a load test.
@@ -284,6 +306,7 @@ func (g *Guard) takeRules(r *permitpb.RulesResponse) {
 	} else {
 		close(g.newRules)
 		g.tables, g.received, g.newRules = tables, r, make(chan struct{})
+		g.taken = r
 	}
 	s := *g.state.Load()
 	s.methods = nil

@@ -42,6 +42,9 @@ func (g *Guard) granted(p *permit.Permit) {
 	}
 	g.replace(&s)
 	g.tellDoors(now)
+	if s.hold > 0 && s.own != nil && (before.own == nil || before.own.epoch != s.own.epoch) {
+		g.endFrozenStreams(s.own)
+	}
 	// From now on, no write can begin that the new maps forbid. So a count of zero is an acknowledgement.
 	g.closing.Store(true)
 	for _, freeze := range g.drained() {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"pentad.dev/pentad/internal/foundation/errorpage"
 	"pentad.dev/pentad/unitization/loadtest"
 	"pentad.dev/pentad/unitization/route"
 	"pentad.dev/pentad/unitization/shed"
@@ -21,7 +22,8 @@ const (
 
 // Handler checks each request before next, as the gRPC interceptors do. route.Methods.ReadRequest and route.Preflight decide which requests are reads.
 // The status of a refusal is 421 (Misdirected Request, RFC 9110 15.5.20) if another cell takes the shard's writes, 400 for an
-// invalid shard, 403 for the rules of load tests, and 409 for other reasons. It is never 503, which proxies may retry on their own.
+// invalid shard, 403 for the rules of load tests, 503 for Config.Ready, and 409 for other reasons, which proxies don't retry on their own.
+// If the Unitization has hold, a request waits instead of a refusal for a freeze or for Config.Ready.
 // WebSockets and event streams end when their shard moves away: see Follow.
 func (g *Guard) Handler(next http.Handler) http.Handler {
 	if g.cfg.Limiter == nil {
@@ -33,17 +35,14 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 func (g *Guard) checkRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := g.state.Load()
-		var d Decision
 		target := r.URL.RequestURI()
 		read := s.methods.ReadRequest(r.Method, target, r.Header.Values) || r.ContentLength == 0 && route.Preflight(r.Method, target, r.Header.Values)
-		g.decide(&d, s, read, &Request{r.Header.Values(HeaderShard), r.Header.Values(s.keys.Header), loadtest.Mark(r.Context())})
+		d := g.holdRequest(w, r, read, &Request{r.Header.Values(HeaderShard), r.Header.Values(s.keys.Header), loadtest.Mark(r.Context())})
 		d.accept()
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {
 			shed.IgnoreLatency(r.Context())
-			code, body := refusal.HTTP(w.Header())
-			w.WriteHeader(code)
-			_, _ = w.Write(body) // if the connection is gone, the error has no receiver
+			refusal.serve(w, r)
 			return
 		}
 		defer d.Release()
@@ -68,8 +67,13 @@ func (r *Refusal) HTTP(h http.Header) (code int, body []byte) {
 		h.Set(headerSince, strconv.FormatUint(r.Since, 10))
 	}
 	h.Set("Content-Type", "application/json")
+	if !r.Reason.Final() {
+		h.Set("Retry-After", errorpage.RetryAfter)
+	}
 	code = http.StatusConflict
 	switch r.Reason {
+	case NotReady:
+		code = http.StatusServiceUnavailable
 	case WrongCell:
 		code = http.StatusMisdirectedRequest
 	case BadShard:

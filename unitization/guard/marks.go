@@ -133,11 +133,14 @@ func (m *marks) oneKey(keys []string) bool {
 // checkCall is Check for a gRPC call, including its key and mark.
 func (g *Guard) checkCall(ctx context.Context, method string) (d Decision) {
 	s := g.state.Load()
-	g.decide(&d, s, s.methods.Read(method), &Request{
-		metadata.ValueFromIncomingContext(ctx, HeaderShard), metadata.ValueFromIncomingContext(ctx, s.keys.Header), loadtest.Mark(ctx),
-	})
+	g.decide(&d, s, s.methods.Read(method), s.requestOf(ctx))
 	d.accept()
 	return d
+}
+
+// requestOf returns shard, key and mark of a gRPC call.
+func (s *state) requestOf(ctx context.Context) *Request {
+	return &Request{metadata.ValueFromIncomingContext(ctx, HeaderShard), metadata.ValueFromIncomingContext(ctx, s.keys.Header), loadtest.Mark(ctx)}
 }
 
 // AdmitMessage decides on a write of a consumer or a job. key is the sharding key in the message's data. value is what loadtest.Mark

@@ -124,3 +124,6 @@ func (l *Lease) Release(stopped map[int]bool) int {
 	}
 	return len(l.held)
 }
+
+// Storeless reports whether the unit of the guard's cell is known to have no Store. No fence then stops a writer that ignores its deadline.
+func (g *Guard) Storeless() bool { return g.state.Load().storeless }

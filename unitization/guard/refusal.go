@@ -27,6 +27,8 @@ const (
 	WrongCell Reason = "WRONG_CELL"
 	// NoPermit means that the guard has no valid permit, so it does not know whether its cell still takes writes.
 	NoPermit Reason = "NO_PERMIT"
+	// NotReady means that the cell takes the request, but its program or a store isn't ready for it.
+	NotReady Reason = "NOT_READY"
 	// BadShard means that the request does not have exactly one canonical shard.
 	BadShard Reason = "BAD_SHARD"
 	// MarkMissing means that the request has a reserved key, but not the mark of a load test.

@@ -62,7 +62,7 @@ func nextTables(known *route.Tables, r *permitpb.RulesResponse, log *slog.Logger
 	return tables
 }
 
-var reasons = [...]Reason{Frozen, WrongCell, NoPermit, BadShard, MarkMissing, BadMark, NoShadow, NoKey}
+var reasons = [...]Reason{Frozen, WrongCell, NoPermit, BadShard, MarkMissing, BadMark, NoShadow, NoKey, NotReady}
 
 // refusals counts refusals by reason.
 type refusals [len(reasons)]atomic.Uint64
@@ -100,5 +100,11 @@ func (g *Guard) register(to prometheus.Registerer) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "pentad_guard_in_flight", Help: "Admitted writes that are in progress.", ConstLabels: labels,
 		}, func() float64 { return float64(g.InFlight()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "pentad_guard_held", Help: "Requests that wait for the end of a switchover, or for their program.", ConstLabels: labels,
+		}, func() float64 { return float64(g.Held()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "pentad_guard_held_total", Help: "Requests that have waited.", ConstLabels: labels,
+		}, func() float64 { return float64(g.room.total.Load()) }),
 	)
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // UnaryServerInterceptor checks each call. A write is in progress until its handler returns. Work that the handler leaves to other
-// goroutines is not included.
+// goroutines is not included. If the Unitization has hold, a call waits through a freeze.
 func (g *Guard) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
 	check := g.checkUnary()
 	if g.cfg.Limiter == nil {
@@ -34,7 +34,9 @@ func (g *Guard) checkUnary() grpc.UnaryServerInterceptor {
 		if beside(info.FullMethod) {
 			return handler(ctx, req)
 		}
-		d := g.checkCall(ctx, info.FullMethod)
+		s := g.state.Load()
+		d := g.holdCall(ctx, s.methods.Read(info.FullMethod), s.requestOf(ctx), req)
+		d.accept()
 		g.tell(&d, info.FullMethod)
 		if r := d.Refusal(); r != nil {
 			shed.IgnoreLatency(ctx)

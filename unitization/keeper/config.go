@@ -26,7 +26,9 @@ type Config struct {
 	Listen Listen `json:"listen"`
 	// Certificates are for the workload store/STORE.CENTER.
 	Certificates identity.Files `json:"certificates"`
-	Agent        Agent          `json:"agent"`
+	// Renew makes the keeper renew the certificate in Certificates, and keep the new ones in DataDir.
+	Renew bool  `json:"renew,omitempty"`
+	Agent Agent `json:"agent"`
 	// Relays are the addresses of relays in this center: their listen.grpc. They grant permits too, so a primary outlives its agent.
 	Relays []string `json:"relays,omitempty"`
 	// Drivers has one block for each driver. Exactly one must be set.
@@ -60,6 +62,9 @@ func (c *Config) Validate() error {
 	}
 	if c.User == "root" {
 		errs = append(errs, errors.New(`user: "root" must not run a database: name the database's user, such as postgres`))
+	}
+	if c.Renew && len(c.Relays) == 0 {
+		errs = append(errs, errors.New("relays: is required with renew, because relays pass the renewals on"))
 	}
 	if c.Listen.Admin != "" {
 		errs = append(errs, process.Address("listen.admin", c.Listen.Admin))

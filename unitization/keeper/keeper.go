@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"pentad.dev/pentad/federation/identity"
+	"pentad.dev/pentad/federation/identity/join"
 	"pentad.dev/pentad/internal/control/keeperhost"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/cut"
@@ -36,6 +37,7 @@ type Keeper struct {
 	config    Config
 	log       *slog.Logger
 	identity  *identity.Source
+	renewal   *join.Renewal // nil without Config.Renew
 	dir       *process.DataDir
 	listeners process.Listeners
 	metrics   process.Metrics
@@ -75,6 +77,11 @@ func load(config Config, command []string, log *slog.Logger) (_ *Keeper, chosen 
 	if err := chosen.checkCommand(command); err != nil {
 		return nil, chosen, err
 	}
+	if config.Renew {
+		if config.Certificates, err = join.Adopt(config.Certificates, config.DataDir); err != nil {
+			return nil, chosen, err
+		}
+	}
 	k := &Keeper{config: config, log: log.With("store", config.Store, "center", config.Center), metrics: process.NewMetrics()}
 	if k.identity, err = config.loadIdentity(); err != nil {
 		return nil, chosen, err
@@ -95,6 +102,12 @@ func (k *Keeper) open(chosen driver, command []string) (err error) {
 	}
 	if k.cut, err = cut.FromEnv(process.Place{Center: config.Center}); err != nil {
 		return err
+	}
+	if config.Renew {
+		k.renewal, err = join.NewRenewal(config.DataDir, k.identity, join.Relays(config.Relays), k.cut.Dialer(), k.log, k.metrics)
+		if err != nil {
+			return err
+		}
 	}
 	if err := k.listen(); err != nil {
 		return err
@@ -224,6 +237,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 	serve(func() error { return k.cut.Run(serving, k.log) })
 	serve(func() error { return k.identity.Run(serving, k.log) })
+	serve(func() error { return k.renewal.Run(serving) })
 	serve(func() error { return k.link.Serve(serving, k.listeners["grpc"]) })
 	if k.permits != nil {
 		serve(func() error { return k.permits.Run(serving) })
@@ -244,6 +258,8 @@ type Status struct {
 	// Identity is the keeper's identity, and Expires when its certificate ends.
 	Identity string    `json:"identity"`
 	Expires  time.Time `json:"expires"`
+	// Renewal is missing unless the keeper renews its certificate.
+	Renewal *join.Status `json:"renewal,omitempty"`
 	// Open says that the member accepts writes. Token is the highest token that it has stored.
 	Open  bool   `json:"open"`
 	Token uint64 `json:"token,string"`
@@ -269,6 +285,7 @@ type Status struct {
 func (k *Keeper) status() any {
 	m := k.member
 	s := Status{Version: process.Version(), KeeperPID: os.Getpid(), Identity: k.identity.ID().String(), Expires: k.identity.Expires()}
+	s.Renewal = k.renewal.Status()
 	s.Findings, _ = m.Findings(context.Background()) // it fails only before the first check
 	if m.server != nil {
 		s.PID = m.server.PID()

@@ -86,6 +86,7 @@ func (r *run) notes() (notes []string) {
 		aborted = append(aborted, abort.Name)
 	}
 	note("the approval rolls back these switchovers: %s", aborted...)
+	note("Pentad doesn't move this state, and no hook covers it: %s", uncovered(r.RecoveryStatus)...)
 	if r.spec.Failback {
 		return notes
 	}

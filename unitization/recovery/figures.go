@@ -127,7 +127,7 @@ func (r *run) measure(ended, newSign bool) {
 		}
 	}
 	r.noteEarlierDisasters(&rpo)
-	f.RPO = rpo.figure(r.Objectives.RPO, "the longest time span of the writes that a store has lost")
+	f.RPO = rpo.figure(r.Objectives.RPO, shift.Shorten("the longest time span of the writes that a store has lost"+r.beyondRPO()))
 	switch {
 	case !r.disaster():
 		f.RTO = rto.figure(r.Objectives.RTO, "the longest time that a store or shards took no writes")

@@ -47,7 +47,7 @@ func Plan(e Estate, plan *v1alpha1.RecoveryPlanSpec, spec *v1alpha1.RecoverySpec
 	plan = plan.DeepCopy()
 	r := &run{estate: e, spec: spec, RecoveryStatus: &v1alpha1.RecoveryStatus{
 		Phase: v1alpha1.RecoveryPlanned, Message: "the plan waits for approval", Incarnation: e.Incarnation,
-		Evacuate: plan.Evacuate, Centers: plan.Evacuate.Centers(e.Lookup), Objectives: plan.Objectives,
+		Evacuate: plan.Evacuate, Centers: plan.Evacuate.Centers(e.Lookup), Objectives: plan.Objectives, OtherState: plan.OtherState,
 		FailbackAfter: *cmp.Or(plan.FailbackAfter, &metav1.Duration{}),
 	}}
 	stages, undone := plan.Stages, spec.Mode

@@ -132,7 +132,7 @@ func gatewayListener(name string) (Resource, error) {
 			InitialConnectionWindowSize: wrapperspb.UInt32(1 << 20),
 		},
 		UpgradeConfigs:   []*hcmv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
-		LocalReplyConfig: unknownHost(),
+		LocalReplyConfig: gatewayReplies(),
 	})
 	socket, socketErr := e.socket()
 	if err := errors.Join(filtersErr, unforgeErr, managerErr, socketErr); err != nil {

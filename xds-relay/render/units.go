@@ -192,7 +192,9 @@ func (t *unitTable) write(r catalog.Range) way {
 	if to == nil || r.Frozen && t.view.broken.has(breakFreeze) {
 		return way{}
 	}
-	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen && !t.without.has(omitFreeze), weighted: t.weigh(t.active(r), to)}
+	// Dubbo has no guard that could hold a call.
+	leftToGuards := t.without.has(omitFreeze) || t.service.Units.Hold && !t.dubbo
+	return way{cluster: t.clusterOf(to.cell), abort: r.Frozen && !leftToGuards, weighted: t.weigh(t.active(r), to)}
 }
 
 // read returns the destination for reads from a range. It is a City cell, if there is one that can be reached as well as the active

@@ -163,6 +163,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Fault{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Fault(ref),
 		v1alpha1.Figure{}.OpenAPIModelName():                             schema_pentaddev_pentad_crds_v1alpha1_Figure(ref),
 		v1alpha1.GatewayRoutes{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref),
+		v1alpha1.HoldTerms{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_HoldTerms(ref),
 		v1alpha1.ImportancePercent{}.OpenAPIModelName():                  schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref),
 		v1alpha1.JSON{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_JSON(ref),
 		v1alpha1.KeyOverride{}.OpenAPIModelName():                        schema_pentaddev_pentad_crds_v1alpha1_KeyOverride(ref),
@@ -184,6 +185,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Objectives{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_Objectives(ref),
 		v1alpha1.OldPrimary{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OldPrimary(ref),
 		v1alpha1.OnSilence{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref),
+		v1alpha1.OtherState{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OtherState(ref),
 		v1alpha1.Outliers{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Outliers(ref),
 		v1alpha1.Override{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_Override(ref),
 		v1alpha1.OwnedRange{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_OwnedRange(ref),
@@ -7612,6 +7614,28 @@ func schema_pentaddev_pentad_crds_v1alpha1_GatewayRoutes(ref common.ReferenceCal
 	}
 }
 
+func schema_pentaddev_pentad_crds_v1alpha1_HoldTerms(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "HoldTerms say how long guards keep requests waiting.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"timeout": {
+						SchemaProps: spec.SchemaProps{
+							Description: "timeout is how long a request may wait: 2s to 2m. A planned switchover rolls back if the requests that were in progress at its freeze have not ended after half of this time.",
+							Default:     "30s",
+							Ref:         ref(metav1.Duration{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			metav1.Duration{}.OpenAPIModelName()},
+	}
+}
+
 func schema_pentaddev_pentad_crds_v1alpha1_ImportancePercent(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -8576,6 +8600,35 @@ func schema_pentaddev_pentad_crds_v1alpha1_OnSilence(ref common.ReferenceCallbac
 						},
 					},
 				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_OtherState(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "OtherState is something that an application keeps outside its stores.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name says what it is, in at most 256 bytes, such as \"attachments in /var/lib/gitea\".",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"hook": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hook is the hook that moves it. A step of the plan must call that hook. Empty: nothing in the plan moves it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
 			},
 		},
 	}
@@ -9603,6 +9656,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryPlanSpec(ref common.Reference
 							},
 						},
 					},
+					"otherState": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "otherState lists up to 64 things that applications keep outside their stores, such as uploaded files. Pentad doesn't move them. Readiness and reports say for each whether a hook covers it.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.OtherState{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"failbackAfter": {
 						SchemaProps: spec.SchemaProps{
 							Description: "failbackAfter is how long the place must be in contact without a break before a failback moves anything: 0s to 24h.",
@@ -9627,7 +9698,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryPlanSpec(ref common.Reference
 			},
 		},
 		Dependencies: []string{
-			metav1.Duration{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Objectives{}.OpenAPIModelName(), v1alpha1.RecoveryDrill{}.OpenAPIModelName(), v1alpha1.RecoveryStage{}.OpenAPIModelName(), v1alpha1.RecoveryTrigger{}.OpenAPIModelName()},
+			metav1.Duration{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Objectives{}.OpenAPIModelName(), v1alpha1.OtherState{}.OpenAPIModelName(), v1alpha1.RecoveryDrill{}.OpenAPIModelName(), v1alpha1.RecoveryStage{}.OpenAPIModelName(), v1alpha1.RecoveryTrigger{}.OpenAPIModelName()},
 	}
 }
 
@@ -9953,6 +10024,24 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryStatus(ref common.ReferenceCa
 							Ref:         ref(v1alpha1.Objectives{}.OpenAPIModelName()),
 						},
 					},
+					"otherState": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "otherState is copied from the plan.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.OtherState{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 					"failbackAfter": {
 						SchemaProps: spec.SchemaProps{
 							Description: "failbackAfter is copied from the plan.",
@@ -10112,7 +10201,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_RecoveryStatus(ref common.ReferenceCa
 			},
 		},
 		Dependencies: []string{
-			metav1.Condition{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.DecisionRecord{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Objectives{}.OpenAPIModelName(), v1alpha1.RecoveryFigures{}.OpenAPIModelName(), v1alpha1.ShardOwner{}.OpenAPIModelName(), v1alpha1.StepStatus{}.OpenAPIModelName(), v1alpha1.SwitchoverRecord{}.OpenAPIModelName()},
+			metav1.Condition{}.OpenAPIModelName(), metav1.Duration{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), v1alpha1.Approval{}.OpenAPIModelName(), v1alpha1.DecisionRecord{}.OpenAPIModelName(), v1alpha1.Evacuation{}.OpenAPIModelName(), v1alpha1.Objectives{}.OpenAPIModelName(), v1alpha1.OtherState{}.OpenAPIModelName(), v1alpha1.RecoveryFigures{}.OpenAPIModelName(), v1alpha1.ShardOwner{}.OpenAPIModelName(), v1alpha1.StepStatus{}.OpenAPIModelName(), v1alpha1.SwitchoverRecord{}.OpenAPIModelName()},
 	}
 }
 
@@ -16296,12 +16385,18 @@ func schema_pentaddev_pentad_crds_v1alpha1_UnitizationSpec(ref common.ReferenceC
 							Ref:         ref(v1alpha1.PermitTerms{}.OpenAPIModelName()),
 						},
 					},
+					"hold": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hold makes guards keep requests waiting during a switchover, instead of refusing them. It needs guard. Write `hold: {}` for the defaults.",
+							Ref:         ref(v1alpha1.HoldTerms{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"shards", "units"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.KeySource{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ReservedKeys{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
+			v1alpha1.HoldTerms{}.OpenAPIModelName(), v1alpha1.KeyOverride{}.OpenAPIModelName(), v1alpha1.KeySource{}.OpenAPIModelName(), v1alpha1.PermitTerms{}.OpenAPIModelName(), v1alpha1.ReservedKeys{}.OpenAPIModelName(), v1alpha1.ServiceBinding{}.OpenAPIModelName(), v1alpha1.ShardingKey{}.OpenAPIModelName(), v1alpha1.Unit{}.OpenAPIModelName()},
 	}
 }
 

@@ -274,6 +274,69 @@ func (x *RenewRequest) GetRequest() []byte {
 	return nil
 }
 
+type WorkloadRenewRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// request is a certificate signing request (PKCS #10) in PEM, of a new key. Only its public key is used.
+	Request []byte `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	// certificate is the workload's present certificate with its chain, in PEM.
+	Certificate []byte `protobuf:"bytes,2,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	// signature is made over the request with that certificate's key. So a relay can't get a certificate in a workload's name.
+	Signature     []byte `protobuf:"bytes,3,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkloadRenewRequest) Reset() {
+	*x = WorkloadRenewRequest{}
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkloadRenewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkloadRenewRequest) ProtoMessage() {}
+
+func (x *WorkloadRenewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkloadRenewRequest.ProtoReflect.Descriptor instead.
+func (*WorkloadRenewRequest) Descriptor() ([]byte, []int) {
+	return file_federation_identity_identitypb_identity_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *WorkloadRenewRequest) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *WorkloadRenewRequest) GetCertificate() []byte {
+	if x != nil {
+		return x.Certificate
+	}
+	return nil
+}
+
+func (x *WorkloadRenewRequest) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 type PodRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// namespace and service_account are those that the pod's token is for.
@@ -290,7 +353,7 @@ type PodRequest struct {
 
 func (x *PodRequest) Reset() {
 	*x = PodRequest{}
-	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[5]
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -302,7 +365,7 @@ func (x *PodRequest) String() string {
 func (*PodRequest) ProtoMessage() {}
 
 func (x *PodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[5]
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -315,7 +378,7 @@ func (x *PodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodRequest.ProtoReflect.Descriptor instead.
 func (*PodRequest) Descriptor() ([]byte, []int) {
-	return file_federation_identity_identitypb_identity_proto_rawDescGZIP(), []int{5}
+	return file_federation_identity_identitypb_identity_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PodRequest) GetNamespace() string {
@@ -358,7 +421,7 @@ type CertificateResponse struct {
 
 func (x *CertificateResponse) Reset() {
 	*x = CertificateResponse{}
-	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[6]
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -370,7 +433,7 @@ func (x *CertificateResponse) String() string {
 func (*CertificateResponse) ProtoMessage() {}
 
 func (x *CertificateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[6]
+	mi := &file_federation_identity_identitypb_identity_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -383,7 +446,7 @@ func (x *CertificateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateResponse.ProtoReflect.Descriptor instead.
 func (*CertificateResponse) Descriptor() ([]byte, []int) {
-	return file_federation_identity_identitypb_identity_proto_rawDescGZIP(), []int{6}
+	return file_federation_identity_identitypb_identity_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CertificateResponse) GetCertificate() []byte {
@@ -417,7 +480,11 @@ const file_federation_identity_identitypb_identity_proto_rawDesc = "" +
 	"\x15service_account_token\x18\x02 \x01(\tR\x13serviceAccountToken\"\x11\n" +
 	"\x0fConfirmResponse\"(\n" +
 	"\fRenewRequest\x12\x18\n" +
-	"\arequest\x18\x01 \x01(\fR\arequest\"\x81\x01\n" +
+	"\arequest\x18\x01 \x01(\fR\arequest\"p\n" +
+	"\x14WorkloadRenewRequest\x12\x18\n" +
+	"\arequest\x18\x01 \x01(\fR\arequest\x12 \n" +
+	"\vcertificate\x18\x02 \x01(\fR\vcertificate\x12\x1c\n" +
+	"\tsignature\x18\x03 \x01(\fR\tsignature\"\x81\x01\n" +
 	"\n" +
 	"PodRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12'\n" +
@@ -432,7 +499,9 @@ const file_federation_identity_identitypb_identity_proto_rawDesc = "" +
 	"\vAttestation\x12T\n" +
 	"\x06Attest\x12!.pentad.identity.v1.AttestRequest\x1a'.pentad.identity.v1.CertificateResponse2]\n" +
 	"\aRenewal\x12R\n" +
-	"\x05Renew\x12 .pentad.identity.v1.RenewRequest\x1a'.pentad.identity.v1.CertificateResponse2b\n" +
+	"\x05Renew\x12 .pentad.identity.v1.RenewRequest\x1a'.pentad.identity.v1.CertificateResponse2m\n" +
+	"\x0fWorkloadRenewal\x12Z\n" +
+	"\x05Renew\x12(.pentad.identity.v1.WorkloadRenewRequest\x1a'.pentad.identity.v1.CertificateResponse2b\n" +
 	"\fConfirmation\x12R\n" +
 	"\aConfirm\x12\".pentad.identity.v1.ConfirmRequest\x1a#.pentad.identity.v1.ConfirmResponse2W\n" +
 	"\x04Pods\x12O\n" +
@@ -450,29 +519,32 @@ func file_federation_identity_identitypb_identity_proto_rawDescGZIP() []byte {
 	return file_federation_identity_identitypb_identity_proto_rawDescData
 }
 
-var file_federation_identity_identitypb_identity_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_federation_identity_identitypb_identity_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_federation_identity_identitypb_identity_proto_goTypes = []any{
-	(*RedeemRequest)(nil),       // 0: pentad.identity.v1.RedeemRequest
-	(*AttestRequest)(nil),       // 1: pentad.identity.v1.AttestRequest
-	(*ConfirmRequest)(nil),      // 2: pentad.identity.v1.ConfirmRequest
-	(*ConfirmResponse)(nil),     // 3: pentad.identity.v1.ConfirmResponse
-	(*RenewRequest)(nil),        // 4: pentad.identity.v1.RenewRequest
-	(*PodRequest)(nil),          // 5: pentad.identity.v1.PodRequest
-	(*CertificateResponse)(nil), // 6: pentad.identity.v1.CertificateResponse
+	(*RedeemRequest)(nil),        // 0: pentad.identity.v1.RedeemRequest
+	(*AttestRequest)(nil),        // 1: pentad.identity.v1.AttestRequest
+	(*ConfirmRequest)(nil),       // 2: pentad.identity.v1.ConfirmRequest
+	(*ConfirmResponse)(nil),      // 3: pentad.identity.v1.ConfirmResponse
+	(*RenewRequest)(nil),         // 4: pentad.identity.v1.RenewRequest
+	(*WorkloadRenewRequest)(nil), // 5: pentad.identity.v1.WorkloadRenewRequest
+	(*PodRequest)(nil),           // 6: pentad.identity.v1.PodRequest
+	(*CertificateResponse)(nil),  // 7: pentad.identity.v1.CertificateResponse
 }
 var file_federation_identity_identitypb_identity_proto_depIdxs = []int32{
 	0, // 0: pentad.identity.v1.Joining.Redeem:input_type -> pentad.identity.v1.RedeemRequest
 	1, // 1: pentad.identity.v1.Attestation.Attest:input_type -> pentad.identity.v1.AttestRequest
 	4, // 2: pentad.identity.v1.Renewal.Renew:input_type -> pentad.identity.v1.RenewRequest
-	2, // 3: pentad.identity.v1.Confirmation.Confirm:input_type -> pentad.identity.v1.ConfirmRequest
-	5, // 4: pentad.identity.v1.Pods.Sign:input_type -> pentad.identity.v1.PodRequest
-	6, // 5: pentad.identity.v1.Joining.Redeem:output_type -> pentad.identity.v1.CertificateResponse
-	6, // 6: pentad.identity.v1.Attestation.Attest:output_type -> pentad.identity.v1.CertificateResponse
-	6, // 7: pentad.identity.v1.Renewal.Renew:output_type -> pentad.identity.v1.CertificateResponse
-	3, // 8: pentad.identity.v1.Confirmation.Confirm:output_type -> pentad.identity.v1.ConfirmResponse
-	6, // 9: pentad.identity.v1.Pods.Sign:output_type -> pentad.identity.v1.CertificateResponse
-	5, // [5:10] is the sub-list for method output_type
-	0, // [0:5] is the sub-list for method input_type
+	5, // 3: pentad.identity.v1.WorkloadRenewal.Renew:input_type -> pentad.identity.v1.WorkloadRenewRequest
+	2, // 4: pentad.identity.v1.Confirmation.Confirm:input_type -> pentad.identity.v1.ConfirmRequest
+	6, // 5: pentad.identity.v1.Pods.Sign:input_type -> pentad.identity.v1.PodRequest
+	7, // 6: pentad.identity.v1.Joining.Redeem:output_type -> pentad.identity.v1.CertificateResponse
+	7, // 7: pentad.identity.v1.Attestation.Attest:output_type -> pentad.identity.v1.CertificateResponse
+	7, // 8: pentad.identity.v1.Renewal.Renew:output_type -> pentad.identity.v1.CertificateResponse
+	7, // 9: pentad.identity.v1.WorkloadRenewal.Renew:output_type -> pentad.identity.v1.CertificateResponse
+	3, // 10: pentad.identity.v1.Confirmation.Confirm:output_type -> pentad.identity.v1.ConfirmResponse
+	7, // 11: pentad.identity.v1.Pods.Sign:output_type -> pentad.identity.v1.CertificateResponse
+	6, // [6:12] is the sub-list for method output_type
+	0, // [0:6] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -489,9 +561,9 @@ func file_federation_identity_identitypb_identity_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_federation_identity_identitypb_identity_proto_rawDesc), len(file_federation_identity_identitypb_identity_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
-			NumServices:   5,
+			NumServices:   6,
 		},
 		GoTypes:           file_federation_identity_identitypb_identity_proto_goTypes,
 		DependencyIndexes: file_federation_identity_identitypb_identity_proto_depIdxs,

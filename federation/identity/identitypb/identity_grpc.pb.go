@@ -347,6 +347,114 @@ var Renewal_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	WorkloadRenewal_Renew_FullMethodName = "/pentad.identity.v1.WorkloadRenewal/Renew"
+)
+
+// WorkloadRenewalClient is the client API for WorkloadRenewal service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// WorkloadRenewal renews the certificates of workloads. They call a relay, which passes the request on to a server.
+type WorkloadRenewalClient interface {
+	// Renew issues a certificate with the names of the one in the request.
+	Renew(ctx context.Context, in *WorkloadRenewRequest, opts ...grpc.CallOption) (*CertificateResponse, error)
+}
+
+type workloadRenewalClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewWorkloadRenewalClient(cc grpc.ClientConnInterface) WorkloadRenewalClient {
+	return &workloadRenewalClient{cc}
+}
+
+func (c *workloadRenewalClient) Renew(ctx context.Context, in *WorkloadRenewRequest, opts ...grpc.CallOption) (*CertificateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CertificateResponse)
+	err := c.cc.Invoke(ctx, WorkloadRenewal_Renew_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// WorkloadRenewalServer is the server API for WorkloadRenewal service.
+// All implementations must embed UnimplementedWorkloadRenewalServer
+// for forward compatibility.
+//
+// WorkloadRenewal renews the certificates of workloads. They call a relay, which passes the request on to a server.
+type WorkloadRenewalServer interface {
+	// Renew issues a certificate with the names of the one in the request.
+	Renew(context.Context, *WorkloadRenewRequest) (*CertificateResponse, error)
+	mustEmbedUnimplementedWorkloadRenewalServer()
+}
+
+// UnimplementedWorkloadRenewalServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedWorkloadRenewalServer struct{}
+
+func (UnimplementedWorkloadRenewalServer) Renew(context.Context, *WorkloadRenewRequest) (*CertificateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
+}
+func (UnimplementedWorkloadRenewalServer) mustEmbedUnimplementedWorkloadRenewalServer() {}
+func (UnimplementedWorkloadRenewalServer) testEmbeddedByValue()                         {}
+
+// UnsafeWorkloadRenewalServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to WorkloadRenewalServer will
+// result in compilation errors.
+type UnsafeWorkloadRenewalServer interface {
+	mustEmbedUnimplementedWorkloadRenewalServer()
+}
+
+func RegisterWorkloadRenewalServer(s grpc.ServiceRegistrar, srv WorkloadRenewalServer) {
+	// If the following call panics, it indicates UnimplementedWorkloadRenewalServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&WorkloadRenewal_ServiceDesc, srv)
+}
+
+func _WorkloadRenewal_Renew_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WorkloadRenewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(WorkloadRenewalServer).Renew(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: WorkloadRenewal_Renew_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(WorkloadRenewalServer).Renew(ctx, req.(*WorkloadRenewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// WorkloadRenewal_ServiceDesc is the grpc.ServiceDesc for WorkloadRenewal service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var WorkloadRenewal_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "pentad.identity.v1.WorkloadRenewal",
+	HandlerType: (*WorkloadRenewalServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Renew",
+			Handler:    _WorkloadRenewal_Renew_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "federation/identity/identitypb/identity.proto",
+}
+
+const (
 	Confirmation_Confirm_FullMethodName = "/pentad.identity.v1.Confirmation/Confirm"
 )
 

@@ -100,13 +100,18 @@ func (f folder) store(answer *identitypb.CertificateResponse, key crypto.Signer,
 	if err != nil {
 		return fmt.Errorf("the server's answer: authorities: %w", err)
 	}
+	return f.write(identity.Contents{Cert: identity.EncodeCertificates(chain...), Key: private, CA: identity.EncodeCertificates(authorities...)})
+}
+
+// write replaces the certificate and its CAs.
+func (f folder) write(c identity.Contents) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return err
 	}
-	if err := process.ReplaceFile(f.files().CA, identity.EncodeCertificates(authorities...), 0o644); err != nil {
+	if err := process.ReplaceFile(f.files().CA, c.CA, 0o644); err != nil {
 		return err
 	}
-	if err := process.ReplaceFile(f.files().Cert, append(identity.EncodeCertificates(chain...), private...), 0o600); err != nil {
+	if err := process.ReplaceFile(f.files().Cert, append(c.Cert, c.Key...), 0o600); err != nil {
 		return err
 	}
 	return os.RemoveAll(f.at("pending.key")) // there may be none

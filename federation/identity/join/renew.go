@@ -27,8 +27,16 @@ const (
 	leastRetry, mostRetry = time.Second, 10 * time.Minute
 )
 
-// Server is a server at which a certificate can be renewed.
+// Server is a server at which a certificate can be renewed. For a workload, it is a relay.
 type Server struct{ Name, Address string }
+
+// Relays returns the relays at these addresses, for the Renewal of a workload.
+func Relays(addresses []string) (relays []Server) {
+	for _, address := range addresses {
+		relays = append(relays, Server{Name: address, Address: address})
+	}
+	return relays
+}
 
 // Renewal renews the certificate of a process after about two thirds of its validity.
 type Renewal struct {
@@ -123,10 +131,7 @@ func (r *Renewal) Run(ctx context.Context) error {
 // DueAt returns when to renew a certificate: after two thirds of its validity, or up to a thirtieth of it earlier.
 // The variation keeps certificates that were issued together from being renewed together.
 func DueAt(cert *x509.Certificate, jitter float64) time.Time {
-	life := cert.NotAfter.Sub(cert.NotBefore)
-	if life > identity.Backdate {
-		life -= identity.Backdate // it became valid some time before it was issued
-	}
+	life := identity.Life(cert)
 	return cert.NotAfter.Add(-life/3 - time.Duration(jitter*float64(life/30)))
 }
 
@@ -162,12 +167,9 @@ func (r *Renewal) renew(ctx context.Context) error {
 	}
 	var errs []error
 	for _, s := range r.servers {
-		answer, err := callServer(ctx, r.dial, s.Address, r.source.Client(identity.RoleServer),
-			func(ctx context.Context, conn *grpc.ClientConn) (*identitypb.CertificateResponse, error) {
-				return identitypb.NewRenewalClient(conn).Renew(ctx, &identitypb.RenewRequest{Request: request})
-			})
+		answer, err := r.ask(ctx, s.Address, request)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("server %s: %s", s.Name, status.Convert(err).Message()))
+			errs = append(errs, fmt.Errorf("%s %s: %s", r.peerRole(), s.Name, status.Convert(err).Message()))
 			continue
 		}
 		if err := r.folder.store(answer, key, r.source.ID().RoleName()); err != nil {
@@ -176,6 +178,30 @@ func (r *Renewal) renew(ctx context.Context) error {
 		return r.use(ctx)
 	}
 	return errors.Join(errs...)
+}
+
+// peerRole returns the role of the processes that take the request. Workloads can't connect to servers.
+func (r *Renewal) peerRole() identity.Role {
+	if r.source.ID().Role == identity.RoleWorkload {
+		return identity.RoleRelay
+	}
+	return identity.RoleServer
+}
+
+func (r *Renewal) ask(ctx context.Context, address string, request []byte) (*identitypb.CertificateResponse, error) {
+	return callServer(ctx, r.dial, address, r.source.Client(r.peerRole()),
+		func(ctx context.Context, conn *grpc.ClientConn) (*identitypb.CertificateResponse, error) {
+			if r.peerRole() == identity.RoleServer {
+				return identitypb.NewRenewalClient(conn).Renew(ctx, &identitypb.RenewRequest{Request: request})
+			}
+
+			certificate, signature, err := r.source.SignRenewal(request)
+			if err != nil {
+				return nil, err
+			}
+			signed := &identitypb.WorkloadRenewRequest{Request: request, Certificate: certificate, Signature: signature}
+			return identitypb.NewWorkloadRenewalClient(conn).Renew(ctx, signed)
+		})
 }
 
 // use saves a copy of a new certificate, and then uses it.

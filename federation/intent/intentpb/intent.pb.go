@@ -12,6 +12,7 @@ package intentpb
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	leasepb "pentad.dev/pentad/internal/control/joblease/leasepb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -225,6 +226,7 @@ type Command struct {
 	//	*Command_UpdateStatus
 	//	*Command_Act
 	//	*Command_Resync
+	//	*Command_ChangeLease
 	Operation isCommand_Operation `protobuf_oneof:"operation"`
 	// actor is the user whose request caused the command. The servers' own commands have none. From level 5 on.
 	Actor *Actor `protobuf:"bytes,33,opt,name=actor,proto3" json:"actor,omitempty"`
@@ -582,6 +584,15 @@ func (x *Command) GetResync() *Resync {
 	return nil
 }
 
+func (x *Command) GetChangeLease() *leasepb.Request {
+	if x != nil {
+		if x, ok := x.Operation.(*Command_ChangeLease); ok {
+			return x.ChangeLease
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetActor() *Actor {
 	if x != nil {
 		return x.Actor
@@ -736,6 +747,11 @@ type Command_Resync struct {
 	Resync *Resync `protobuf:"bytes,40,opt,name=resync,proto3,oneof"`
 }
 
+type Command_ChangeLease struct {
+	// From level 6 on.
+	ChangeLease *leasepb.Request `protobuf:"bytes,42,opt,name=change_lease,json=changeLease,proto3,oneof"`
+}
+
 func (*Command_Create) isCommand_Operation() {}
 
 func (*Command_Update) isCommand_Operation() {}
@@ -801,6 +817,8 @@ func (*Command_UpdateStatus) isCommand_Operation() {}
 func (*Command_Act) isCommand_Operation() {}
 
 func (*Command_Resync) isCommand_Operation() {}
+
+func (*Command_ChangeLease) isCommand_Operation() {}
 
 // Actor is an authenticated user.
 type Actor struct {
@@ -4413,6 +4431,7 @@ type Frame struct {
 	//	*Frame_Invitation
 	//	*Frame_Identity
 	//	*Frame_Audit
+	//	*Frame_Lease
 	Part          isFrame_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4545,6 +4564,15 @@ func (x *Frame) GetAudit() string {
 	return ""
 }
 
+func (x *Frame) GetLease() *leasepb.Lease {
+	if x != nil {
+		if x, ok := x.Part.(*Frame_Lease); ok {
+			return x.Lease
+		}
+	}
+	return nil
+}
+
 type isFrame_Part interface {
 	isFrame_Part()
 }
@@ -4594,6 +4622,11 @@ type Frame_Audit struct {
 	Audit string `protobuf:"bytes,10,opt,name=audit,proto3,oneof"`
 }
 
+type Frame_Lease struct {
+	// From level 6 on.
+	Lease *leasepb.Lease `protobuf:"bytes,11,opt,name=lease,proto3,oneof"`
+}
+
 func (*Frame_Header) isFrame_Part() {}
 
 func (*Frame_Object) isFrame_Part() {}
@@ -4614,6 +4647,8 @@ func (*Frame_Identity) isFrame_Part() {}
 
 func (*Frame_Audit) isFrame_Part() {}
 
+func (*Frame_Lease) isFrame_Part() {}
+
 // Header is the first part of a snapshot.
 type Header struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -4631,6 +4666,7 @@ type Header struct {
 	Founded       bool   `protobuf:"varint,9,opt,name=founded,proto3" json:"founded,omitempty"`
 	Invitations   uint64 `protobuf:"varint,10,opt,name=invitations,proto3" json:"invitations,omitempty"`
 	Identities    uint64 `protobuf:"varint,11,opt,name=identities,proto3" json:"identities,omitempty"`
+	Leases        uint64 `protobuf:"varint,12,opt,name=leases,proto3" json:"leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4738,6 +4774,13 @@ func (x *Header) GetInvitations() uint64 {
 func (x *Header) GetIdentities() uint64 {
 	if x != nil {
 		return x.Identities
+	}
+	return 0
+}
+
+func (x *Header) GetLeases() uint64 {
+	if x != nil {
+		return x.Leases
 	}
 	return 0
 }
@@ -6244,7 +6287,7 @@ var File_federation_intent_intentpb_intent_proto protoreflect.FileDescriptor
 
 const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\n" +
-	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\"\xd9\x11\n" +
+	"'federation/intent/intentpb/intent.proto\x12\x10pentad.intent.v1\x1a-internal/control/joblease/leasepb/lease.proto\"\x98\x12\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12-\n" +
 	"\x13proposed_at_unix_ms\x18\x02 \x01(\x03R\x10proposedAtUnixMs\x122\n" +
@@ -6287,7 +6330,8 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\fset_measured\x18  \x01(\v2\x1d.pentad.intent.v1.SetMeasuredH\x00R\vsetMeasured\x12E\n" +
 	"\rupdate_status\x18\" \x01(\v2\x1e.pentad.intent.v1.UpdateStatusH\x00R\fupdateStatus\x12)\n" +
 	"\x03act\x18# \x01(\v2\x15.pentad.intent.v1.ActH\x00R\x03act\x122\n" +
-	"\x06resync\x18( \x01(\v2\x18.pentad.intent.v1.ResyncH\x00R\x06resync\x12-\n" +
+	"\x06resync\x18( \x01(\v2\x18.pentad.intent.v1.ResyncH\x00R\x06resync\x12=\n" +
+	"\fchange_lease\x18* \x01(\v2\x18.pentad.lease.v1.RequestH\x00R\vchangeLease\x12-\n" +
 	"\x05actor\x18! \x01(\v2\x17.pentad.intent.v1.ActorR\x05actor\x12\x12\n" +
 	"\x04diff\x18) \x01(\tR\x04diffB\v\n" +
 	"\toperation\"o\n" +
@@ -6569,7 +6613,7 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\x81\x04\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xb1\x04\n" +
 	"\x05Frame\x122\n" +
 	"\x06header\x18\x01 \x01(\v2\x18.pentad.intent.v1.HeaderH\x00R\x06header\x122\n" +
 	"\x06object\x18\x02 \x01(\v2\x18.pentad.intent.v1.ObjectH\x00R\x06object\x122\n" +
@@ -6583,8 +6627,9 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	"invitation\x128\n" +
 	"\bidentity\x18\t \x01(\v2\x1a.pentad.intent.v1.IdentityH\x00R\bidentity\x12\x16\n" +
 	"\x05audit\x18\n" +
-	" \x01(\tH\x00R\x05auditB\x06\n" +
-	"\x04part\"\xb8\x02\n" +
+	" \x01(\tH\x00R\x05audit\x12.\n" +
+	"\x05lease\x18\v \x01(\v2\x16.pentad.lease.v1.LeaseH\x00R\x05leaseB\x06\n" +
+	"\x04part\"\xd0\x02\n" +
 	"\x06Header\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x18\n" +
@@ -6599,7 +6644,8 @@ const file_federation_intent_intentpb_intent_proto_rawDesc = "" +
 	" \x01(\x04R\vinvitations\x12\x1e\n" +
 	"\n" +
 	"identities\x18\v \x01(\x04R\n" +
-	"identities\"0\n" +
+	"identities\x12\x16\n" +
+	"\x06leases\x18\f \x01(\x04R\x06leases\"0\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\fR\x06result\"*\n" +
@@ -6832,6 +6878,8 @@ var file_federation_intent_intentpb_intent_proto_goTypes = []any{
 	nil,                                // 86: pentad.intent.v1.HearingResponse.ServersGoneMsEntry
 	nil,                                // 87: pentad.intent.v1.EnrolResponse.RosterEntry
 	nil,                                // 88: pentad.intent.v1.JoinResponse.RosterEntry
+	(*leasepb.Request)(nil),            // 89: pentad.lease.v1.Request
+	(*leasepb.Lease)(nil),              // 90: pentad.lease.v1.Lease
 }
 var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	9,  // 0: pentad.intent.v1.Command.create:type_name -> pentad.intent.v1.Create
@@ -6867,80 +6915,82 @@ var file_federation_intent_intentpb_intent_proto_depIdxs = []int32{
 	5,  // 30: pentad.intent.v1.Command.update_status:type_name -> pentad.intent.v1.UpdateStatus
 	6,  // 31: pentad.intent.v1.Command.act:type_name -> pentad.intent.v1.Act
 	47, // 32: pentad.intent.v1.Command.resync:type_name -> pentad.intent.v1.Resync
-	4,  // 33: pentad.intent.v1.Command.actor:type_name -> pentad.intent.v1.Actor
-	9,  // 34: pentad.intent.v1.UpdateStatus.owned:type_name -> pentad.intent.v1.Create
-	16, // 35: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
-	20, // 36: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
-	19, // 37: pentad.intent.v1.StoreReports.observations:type_name -> pentad.intent.v1.MemberObservation
-	26, // 38: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
-	0,  // 39: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
-	27, // 40: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
-	27, // 41: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
-	35, // 42: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
-	37, // 43: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
-	37, // 44: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
-	37, // 45: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
-	44, // 46: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
-	43, // 47: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
-	46, // 48: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
-	49, // 49: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
-	50, // 50: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
-	51, // 51: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
-	54, // 52: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
-	55, // 53: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
-	57, // 54: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
-	54, // 55: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
-	58, // 56: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
-	27, // 57: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
-	32, // 58: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
-	44, // 59: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
-	35, // 60: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
-	40, // 61: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
-	65, // 62: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
-	70, // 63: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
-	69, // 64: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
-	68, // 65: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
-	85, // 66: pentad.intent.v1.HearingResponse.reconnect_ms:type_name -> pentad.intent.v1.HearingResponse.ReconnectMsEntry
-	86, // 67: pentad.intent.v1.HearingResponse.servers_gone_ms:type_name -> pentad.intent.v1.HearingResponse.ServersGoneMsEntry
-	27, // 68: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
-	74, // 69: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
-	27, // 70: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
-	74, // 71: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
-	87, // 72: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
-	1,  // 73: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
-	27, // 74: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
-	88, // 75: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
-	27, // 76: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
-	1,  // 77: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
-	2,  // 78: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
-	4,  // 79: pentad.intent.v1.ChangeRequest.actor:type_name -> pentad.intent.v1.Actor
-	84, // 80: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
-	27, // 81: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
-	59, // 82: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
-	61, // 83: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
-	63, // 84: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
-	66, // 85: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
-	71, // 86: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
-	73, // 87: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
-	76, // 88: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
-	78, // 89: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
-	80, // 90: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
-	82, // 91: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
-	60, // 92: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
-	62, // 93: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
-	64, // 94: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
-	67, // 95: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
-	72, // 96: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
-	75, // 97: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
-	77, // 98: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
-	79, // 99: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
-	81, // 100: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
-	83, // 101: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
-	92, // [92:102] is the sub-list for method output_type
-	82, // [82:92] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	89, // 33: pentad.intent.v1.Command.change_lease:type_name -> pentad.lease.v1.Request
+	4,  // 34: pentad.intent.v1.Command.actor:type_name -> pentad.intent.v1.Actor
+	9,  // 35: pentad.intent.v1.UpdateStatus.owned:type_name -> pentad.intent.v1.Create
+	16, // 36: pentad.intent.v1.AckFreeze.acks:type_name -> pentad.intent.v1.FreezeAck
+	20, // 37: pentad.intent.v1.StoreReports.reports:type_name -> pentad.intent.v1.StoreReport
+	19, // 38: pentad.intent.v1.StoreReports.observations:type_name -> pentad.intent.v1.MemberObservation
+	26, // 39: pentad.intent.v1.OpenSession.session:type_name -> pentad.intent.v1.Session
+	0,  // 40: pentad.intent.v1.Session.holder:type_name -> pentad.intent.v1.Holder
+	27, // 41: pentad.intent.v1.SetServer.server:type_name -> pentad.intent.v1.Server
+	27, // 42: pentad.intent.v1.JoinServer.server:type_name -> pentad.intent.v1.Server
+	35, // 43: pentad.intent.v1.CreateInvitation.invitation:type_name -> pentad.intent.v1.Invitation
+	37, // 44: pentad.intent.v1.NoteCertificate.certificate:type_name -> pentad.intent.v1.Certificate
+	37, // 45: pentad.intent.v1.NoteCertificate.renewed:type_name -> pentad.intent.v1.Certificate
+	37, // 46: pentad.intent.v1.Identity.certificates:type_name -> pentad.intent.v1.Certificate
+	44, // 47: pentad.intent.v1.SetLiveness.clusters:type_name -> pentad.intent.v1.ClusterLiveness
+	43, // 48: pentad.intent.v1.SetLiveness.held:type_name -> pentad.intent.v1.Held
+	46, // 49: pentad.intent.v1.SetConditions.conditions:type_name -> pentad.intent.v1.ReportedCondition
+	49, // 50: pentad.intent.v1.SetMeasured.measurements:type_name -> pentad.intent.v1.Measurement
+	50, // 51: pentad.intent.v1.Measurement.lost:type_name -> pentad.intent.v1.MeasuredLoss
+	51, // 52: pentad.intent.v1.Measurement.estimate:type_name -> pentad.intent.v1.EstimatedLoss
+	54, // 53: pentad.intent.v1.Result.current:type_name -> pentad.intent.v1.Object
+	55, // 54: pentad.intent.v1.Result.refused:type_name -> pentad.intent.v1.FieldError
+	57, // 55: pentad.intent.v1.Frame.header:type_name -> pentad.intent.v1.Header
+	54, // 56: pentad.intent.v1.Frame.object:type_name -> pentad.intent.v1.Object
+	58, // 57: pentad.intent.v1.Frame.answer:type_name -> pentad.intent.v1.Answer
+	27, // 58: pentad.intent.v1.Frame.server:type_name -> pentad.intent.v1.Server
+	32, // 59: pentad.intent.v1.Frame.token:type_name -> pentad.intent.v1.Token
+	44, // 60: pentad.intent.v1.Frame.cluster:type_name -> pentad.intent.v1.ClusterLiveness
+	35, // 61: pentad.intent.v1.Frame.invitation:type_name -> pentad.intent.v1.Invitation
+	40, // 62: pentad.intent.v1.Frame.identity:type_name -> pentad.intent.v1.Identity
+	90, // 63: pentad.intent.v1.Frame.lease:type_name -> pentad.lease.v1.Lease
+	65, // 64: pentad.intent.v1.ProgressResponse.sessions:type_name -> pentad.intent.v1.SessionProgress
+	70, // 65: pentad.intent.v1.HearingResponse.clusters:type_name -> pentad.intent.v1.ClusterHearing
+	69, // 66: pentad.intent.v1.HearingResponse.members:type_name -> pentad.intent.v1.ConnectedMember
+	68, // 67: pentad.intent.v1.HearingResponse.checksums:type_name -> pentad.intent.v1.Checksum
+	85, // 68: pentad.intent.v1.HearingResponse.reconnect_ms:type_name -> pentad.intent.v1.HearingResponse.ReconnectMsEntry
+	86, // 69: pentad.intent.v1.HearingResponse.servers_gone_ms:type_name -> pentad.intent.v1.HearingResponse.ServersGoneMsEntry
+	27, // 70: pentad.intent.v1.EnrolRequest.server:type_name -> pentad.intent.v1.Server
+	74, // 71: pentad.intent.v1.EnrolRequest.expected:type_name -> pentad.intent.v1.Expected
+	27, // 72: pentad.intent.v1.EnrolResponse.server:type_name -> pentad.intent.v1.Server
+	74, // 73: pentad.intent.v1.EnrolResponse.expected:type_name -> pentad.intent.v1.Expected
+	87, // 74: pentad.intent.v1.EnrolResponse.roster:type_name -> pentad.intent.v1.EnrolResponse.RosterEntry
+	1,  // 75: pentad.intent.v1.EnrolResponse.standing:type_name -> pentad.intent.v1.Standing
+	27, // 76: pentad.intent.v1.JoinRequest.server:type_name -> pentad.intent.v1.Server
+	88, // 77: pentad.intent.v1.JoinResponse.roster:type_name -> pentad.intent.v1.JoinResponse.RosterEntry
+	27, // 78: pentad.intent.v1.AnnounceRequest.server:type_name -> pentad.intent.v1.Server
+	1,  // 79: pentad.intent.v1.AnnounceResponse.standing:type_name -> pentad.intent.v1.Standing
+	2,  // 80: pentad.intent.v1.ChangeRequest.order:type_name -> pentad.intent.v1.Order
+	4,  // 81: pentad.intent.v1.ChangeRequest.actor:type_name -> pentad.intent.v1.Actor
+	84, // 82: pentad.intent.v1.MembersResponse.members:type_name -> pentad.intent.v1.MemberState
+	27, // 83: pentad.intent.v1.MemberState.server:type_name -> pentad.intent.v1.Server
+	59, // 84: pentad.intent.v1.Intent.Propose:input_type -> pentad.intent.v1.ProposeRequest
+	61, // 85: pentad.intent.v1.Intent.ReadRevision:input_type -> pentad.intent.v1.ReadRevisionRequest
+	63, // 86: pentad.intent.v1.Intent.Progress:input_type -> pentad.intent.v1.ProgressRequest
+	66, // 87: pentad.intent.v1.Intent.Hearing:input_type -> pentad.intent.v1.HearingRequest
+	71, // 88: pentad.intent.v1.Intent.TransferLeadership:input_type -> pentad.intent.v1.TransferLeadershipRequest
+	73, // 89: pentad.intent.v1.Membership.Enrol:input_type -> pentad.intent.v1.EnrolRequest
+	76, // 90: pentad.intent.v1.Membership.Join:input_type -> pentad.intent.v1.JoinRequest
+	78, // 91: pentad.intent.v1.Membership.Announce:input_type -> pentad.intent.v1.AnnounceRequest
+	80, // 92: pentad.intent.v1.Membership.Change:input_type -> pentad.intent.v1.ChangeRequest
+	82, // 93: pentad.intent.v1.Membership.Members:input_type -> pentad.intent.v1.MembersRequest
+	60, // 94: pentad.intent.v1.Intent.Propose:output_type -> pentad.intent.v1.ProposeResponse
+	62, // 95: pentad.intent.v1.Intent.ReadRevision:output_type -> pentad.intent.v1.ReadRevisionResponse
+	64, // 96: pentad.intent.v1.Intent.Progress:output_type -> pentad.intent.v1.ProgressResponse
+	67, // 97: pentad.intent.v1.Intent.Hearing:output_type -> pentad.intent.v1.HearingResponse
+	72, // 98: pentad.intent.v1.Intent.TransferLeadership:output_type -> pentad.intent.v1.TransferLeadershipResponse
+	75, // 99: pentad.intent.v1.Membership.Enrol:output_type -> pentad.intent.v1.EnrolResponse
+	77, // 100: pentad.intent.v1.Membership.Join:output_type -> pentad.intent.v1.JoinResponse
+	79, // 101: pentad.intent.v1.Membership.Announce:output_type -> pentad.intent.v1.AnnounceResponse
+	81, // 102: pentad.intent.v1.Membership.Change:output_type -> pentad.intent.v1.ChangeResponse
+	83, // 103: pentad.intent.v1.Membership.Members:output_type -> pentad.intent.v1.MembersResponse
+	94, // [94:104] is the sub-list for method output_type
+	84, // [84:94] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_federation_intent_intentpb_intent_proto_init() }
@@ -6982,6 +7032,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Command_UpdateStatus)(nil),
 		(*Command_Act)(nil),
 		(*Command_Resync)(nil),
+		(*Command_ChangeLease)(nil),
 	}
 	file_federation_intent_intentpb_intent_proto_msgTypes[46].OneofWrappers = []any{}
 	file_federation_intent_intentpb_intent_proto_msgTypes[53].OneofWrappers = []any{
@@ -6995,6 +7046,7 @@ func file_federation_intent_intentpb_intent_proto_init() {
 		(*Frame_Invitation)(nil),
 		(*Frame_Identity)(nil),
 		(*Frame_Audit)(nil),
+		(*Frame_Lease)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

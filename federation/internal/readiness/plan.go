@@ -53,6 +53,18 @@ func (c *checker) checkCoverage() string {
 	return "the steps cover everything that takes writes in " + c.Place
 }
 
+// checkOtherState is never red, because the state may be on storage that replicates itself.
+func (c *checker) checkOtherState() string {
+	for _, state := range recovery.OtherState(&c.run) {
+		if state.Covered {
+			c.add(green, state.Name, state.Verdict, "")
+		} else {
+			c.add(yellow, state.Name, state.Verdict, "keep it on storage that survives "+c.Place+", or add a hook that copies it")
+		}
+	}
+	return ""
+}
+
 func (c *checker) checkSteps() string {
 	for _, s := range c.run.Steps {
 		if s.Problem != "" {

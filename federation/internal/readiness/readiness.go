@@ -95,6 +95,7 @@ func Check(f Facts, plan *v1alpha1.RecoveryPlan) answers.Readiness {
 	c.do("quorum", c.checkQuorum)
 	c.do("steps", c.checkSteps)
 	c.do("coverage", c.checkCoverage)
+	c.do("otherState", c.checkOtherState)
 	c.do("stores", c.checkStores)
 	c.do("capacity", c.checkCapacity)
 	c.do("calls", c.checkCalls)

@@ -41,6 +41,11 @@ var table = append(Table{
 		Answer:  answers.OneStore{},
 	},
 	{
+		Pattern: "GET /v1/jobs", Role: Reader, Limit: SharedQueue, Audit: Failures,
+		Summary: "Lists the jobs that run once in a unit, with their holders.",
+		Answer:  answers.Jobs{},
+	},
+	{
 		Pattern: "GET /v1/applications", Role: Reader, Limit: SharedQueue, Audit: Failures,
 		Summary: "Lists the states of all Applications.",
 		Answer:  answers.Applications{},

@@ -1,6 +1,7 @@
 package targets
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -61,6 +62,8 @@ type instances struct {
 	listed, ready, silent int
 	// ports names the ports that have a ready instance.
 	ports []string
+	// unusedStore is the value of v1alpha1.LabelUnusedStore at any instance.
+	unusedStore string
 }
 
 // count fills c.cells. listening is false while the server has just started: a cluster that it doesn't hear yet is then no outage.
@@ -101,6 +104,7 @@ func instancesOf(s *catalog.Service) (most instances) {
 	for _, port := range s.Ports {
 		n := instancesAt(s, port.GetName())
 		most.listed, most.ready, most.silent = max(most.listed, n.listed), max(most.ready, n.ready), max(most.silent, n.silent)
+		most.unusedStore = cmp.Or(most.unusedStore, n.unusedStore)
 		if n.ready > 0 {
 			most.ports = append(most.ports, port.GetName())
 		}
@@ -122,6 +126,7 @@ func instancesAt(s *catalog.Service, port string) (n instances) {
 					n.ready++
 				}
 				n.listed++
+				n.unusedStore = cmp.Or(n.unusedStore, e.Details.GetLabels()[v1alpha1.LabelUnusedStore])
 			}
 		}
 	}

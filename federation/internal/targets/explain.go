@@ -63,6 +63,7 @@ func (c Cells) Explain(plan []v1alpha1.PlannedMove, r Reports) (all []answers.Ta
 			}
 			row.checkPause(time.Duration(r.Pauses[t.Key()])*time.Millisecond, r.Watched)
 			c.checkReach(row, inherited[name][t.Cell], r.Networks)
+			c.checkStoreUse(row, inherited[name][t.Cell])
 			c.checkCapacity(row, inherited[name][t.Cell], loads[s.Name])
 		}
 		all = append(all, row.TargetCell)
@@ -178,6 +179,17 @@ func (c Cells) checkReach(row *targetRow, from parts, networks []string) {
 			if len(networks) > 1 && !reaches(network, target) && reaches(network, source) {
 				row.warn("callers in network %q can't reach the cell: see spec.network and spec.gateways of its Clusters", network)
 			}
+		}
+	}
+}
+
+// checkStoreUse warns of programs that don't seem to use the address that follows their store's primary. A standby's program may never have
+// run, so the present cells stand in for it.
+func (c Cells) checkStoreUse(row *targetRow, from parts) {
+	for _, name := range append(slices.Sorted(maps.Keys(from)), row.Cell) {
+		if store := c.cells[Target{name, row.Service}].unusedStore; store != "" {
+			row.warn("the program in cell %s has never connected to the local address of store %s: if it names one member as its database, "+
+				"it will fail after a move", name, store)
 		}
 	}
 }

@@ -72,3 +72,8 @@ func SinceBoot() time.Duration {
 	}
 	return time.Duration(now.Nano())
 }
+
+// PassedSignals returns the signals that a supervisor passes on to its program. They don't include those that ask for a stop.
+func PassedSignals() []os.Signal {
+	return []os.Signal{syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2}
+}

@@ -29,3 +29,6 @@ func Kernel() string { return "Windows" }
 
 // SinceBoot reads a monotonic clock that all processes of the machine share.
 func SinceBoot() time.Duration { return windows.DurationSinceBoot() }
+
+// PassedSignals returns nil, because Windows has no such signals.
+func PassedSignals() []os.Signal { return nil }

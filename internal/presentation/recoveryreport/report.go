@@ -24,7 +24,9 @@ type Report struct {
 	GeneratedAt time.Time `json:"generatedAt"`
 	Version     string    `json:"version"`
 	// Exceptions lists failed steps, and what operators skipped, repeated, confirmed or accepted.
-	Exceptions []string                `json:"exceptions"`
+	Exceptions []string `json:"exceptions"`
+	// OtherState says what the run did about the state outside the stores.
+	OtherState []recovery.Coverage     `json:"otherState,omitempty"`
 	Spec       v1alpha1.RecoverySpec   `json:"spec"`
 	Status     v1alpha1.RecoveryStatus `json:"status"`
 	// AuditHead is the newest record of the audit trail, as SEQUENCE:HASH. AuditUnknown says why it could not be read.
@@ -34,7 +36,16 @@ type Report struct {
 
 // New returns the report of a run in any phase. version is the version of this program.
 func New(o *v1alpha1.Recovery, now time.Time, version string) Report {
-	return Report{Name: o.Name, UID: string(o.UID), GeneratedAt: now.UTC(), Version: version, Exceptions: exceptions(o), Spec: o.Spec, Status: o.Status}
+	return Report{
+		Name:        o.Name,
+		UID:         string(o.UID),
+		GeneratedAt: now.UTC(),
+		Version:     version,
+		Exceptions:  exceptions(o),
+		OtherState:  recovery.OtherState(&o.Status),
+		Spec:        o.Spec,
+		Status:      o.Status,
+	}
 }
 
 func exceptions(o *v1alpha1.Recovery) []string {

@@ -1,11 +1,9 @@
 package fuse
 
 import (
-	"fmt"
 	"os"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,32 +15,6 @@ func bootTime() time.Duration {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // fails only for an unknown clock
 	return time.Duration(now.Nano())
-}
-
-// timer is a POSIX timer that sends SIGKILL to its process. That signal also ends a stopped process.
-type timer int32
-
-func newTimer() (timer, error) {
-	// This is struct sigevent, which has 64 bytes. notify stays 0, which is SIGEV_SIGNAL.
-	event := struct {
-		value          uintptr
-		signal, notify int32
-		_              [56]byte
-	}{value: 0, signal: int32(unix.SIGKILL), notify: 0}
-	var t timer
-	if _, _, errno := unix.Syscall(unix.SYS_TIMER_CREATE, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&event)), uintptr(unsafe.Pointer(&t))); errno != 0 {
-		return 0, fmt.Errorf("create a timer: %w", errno)
-	}
-	return t, nil
-}
-
-// set makes the timer fire at a time on CLOCK_BOOTTIME. 0 stops it.
-func (t timer) set(at time.Duration) error {
-	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(at))}
-	if _, _, errno := unix.Syscall6(unix.SYS_TIMER_SETTIME, uintptr(t), unix.TIMER_ABSTIME, uintptr(unsafe.Pointer(&spec)), 0, 0, 0); errno != 0 {
-		return fmt.Errorf("set the timer: %w", errno)
-	}
-	return nil
 }
 
 // childAttributes ends a keeper or a timer process with the fuse. Each has a session of its own, so a terminal's signals reach only the fuse.

@@ -16,10 +16,6 @@ func supported() error {
 	return process.Usagef("a keeper can run a database server only on Linux, and this is %s", runtime.GOOS)
 }
 
-type timer struct{}
-
-func newTimer() (timer, error)                             { return timer{}, supported() }
-func (timer) set(time.Duration) error                      { return supported() }
 func bootTime() time.Duration                              { return 0 }
 func openProgram(string) (*os.File, error)                 { return nil, supported() }
 func childAttributes(bool) *syscall.SysProcAttr            { return nil }

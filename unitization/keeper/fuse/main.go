@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"pentad.dev/pentad/internal/foundation/system"
 	"pentad.dev/pentad/process/planted"
 )
 
@@ -58,7 +59,7 @@ func serve() error {
 		closeOnExec(fd)
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte(processName), 0)
-	timer, err := newTimer()
+	timer, err := system.NewKillTimer()
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func serve() error {
 		} else if err != nil {
 			return fmt.Errorf("read the fuse's request: %w", err)
 		}
-		if err := timer.set(req.Deadline); err != nil {
+		if err := timer.Set(req.Deadline); err != nil {
 			return err
 		}
 		p.handle(req)

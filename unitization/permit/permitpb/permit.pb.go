@@ -1036,8 +1036,12 @@ type Rules struct {
 	ReservedLength uint32 `protobuf:"varint,10,opt,name=reserved_length,json=reservedLength,proto3" json:"reserved_length,omitempty"`
 	// shadowed_units are the units whose Store declares a shadow, sorted.
 	ShadowedUnits []string `protobuf:"bytes,11,rep,name=shadowed_units,json=shadowedUnits,proto3" json:"shadowed_units,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// hold_ms is how long a guard keeps a request waiting during a freeze. With 0, it refuses the request at once.
+	HoldMs uint32 `protobuf:"varint,12,opt,name=hold_ms,json=holdMs,proto3" json:"hold_ms,omitempty"`
+	// storeless_units are the units that may own shards and have no Store, sorted.
+	StorelessUnits []string `protobuf:"bytes,13,rep,name=storeless_units,json=storelessUnits,proto3" json:"storeless_units,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Rules) Reset() {
@@ -1143,6 +1147,20 @@ func (x *Rules) GetReservedLength() uint32 {
 func (x *Rules) GetShadowedUnits() []string {
 	if x != nil {
 		return x.ShadowedUnits
+	}
+	return nil
+}
+
+func (x *Rules) GetHoldMs() uint32 {
+	if x != nil {
+		return x.HoldMs
+	}
+	return 0
+}
+
+func (x *Rules) GetStorelessUnits() []string {
+	if x != nil {
+		return x.StorelessUnits
 	}
 	return nil
 }
@@ -1273,7 +1291,7 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12+\n" +
 	"\x11credential_sha256\x18\x02 \x01(\tR\x10credentialSha256\x12\x1a\n" +
 	"\bservices\x18\x03 \x03(\tR\bservices\x12\x18\n" +
-	"\arunning\x18\x04 \x01(\bR\arunning\"\x84\x04\n" +
+	"\arunning\x18\x04 \x01(\bR\arunning\"\xc6\x04\n" +
 	"\x05Rules\x12 \n" +
 	"\vunitization\x18\x01 \x01(\tR\vunitization\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x16\n" +
@@ -1287,7 +1305,9 @@ const file_unitization_permit_permitpb_permit_proto_rawDesc = "" +
 	"\x0freserved_prefix\x18\t \x01(\tR\x0ereservedPrefix\x12'\n" +
 	"\x0freserved_length\x18\n" +
 	" \x01(\rR\x0ereservedLength\x12%\n" +
-	"\x0eshadowed_units\x18\v \x03(\tR\rshadowedUnits\x1a<\n" +
+	"\x0eshadowed_units\x18\v \x03(\tR\rshadowedUnits\x12\x17\n" +
+	"\ahold_ms\x18\f \x01(\rR\x06holdMs\x12'\n" +
+	"\x0fstoreless_units\x18\r \x03(\tR\x0estorelessUnits\x1a<\n" +
 	"\x0eOverridesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"R\n" +

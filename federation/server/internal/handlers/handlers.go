@@ -21,6 +21,7 @@ type Config struct {
 	Services    *Services
 	Load        *Load
 	Stores      *Stores
+	Jobs        *Jobs
 	Kinds       *Kinds
 	Backup      *Backup
 	Heartbeats  *Heartbeats
@@ -43,6 +44,7 @@ func New(c Config) (http.Handler, error) {
 		"GET /v1/load":                        c.Load.loadPage,
 		"GET /v1/stores":                      c.Stores.stores,
 		"GET /v1/stores/{name}":               c.Stores.store,
+		"GET /v1/jobs":                        c.Jobs.list,
 		"GET /v1/audit":                       c.Trail.ServeHTTP,
 		"POST /v1/loadtests/{name}/heartbeat": c.Heartbeats.ServeHTTP,
 

@@ -1,4 +1,4 @@
-// Package issuing signs what a server hands out: the certificates of agents, relays and pods, and the tasks for keepers.
+// Package issuing signs what a server hands out: the certificates of agents, relays and workloads, and the tasks for keepers.
 // The server checks the caller's role before a call gets here. See federation/identity/DESIGN.md.
 package issuing
 
@@ -87,9 +87,11 @@ func New(config Config) *Service {
 // Register adds the services for callers that have a certificate.
 func (s *Service) Register(server grpc.ServiceRegistrar) {
 	pods := &podSigning{issuer: s.issuer, audit: s.audit, limit: rate.NewLimiter(podsPerSecond, podsAtOnce)}
+	workloads := &workloadRenewing{issuer: s.issuer, audit: s.audit, limit: rate.NewLimiter(workloadsPerSecond, workloadsAtOnce)}
 	tasks := &taskSigning{Config: s.Config, audit: s.audit, limits: map[string]*rate.Limiter{}}
 
 	identitypb.RegisterRenewalServer(server, &renewing{issuer: s.issuer, audit: s.audit})
+	identitypb.RegisterWorkloadRenewalServer(server, workloads)
 	identitypb.RegisterConfirmationServer(server, s.joining)
 	identitypb.RegisterPodsServer(server, pods)
 	keeperpb.RegisterTasksServer(server, tasks)

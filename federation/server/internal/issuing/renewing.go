@@ -49,12 +49,8 @@ func (s *renewing) renew(
 	if err != nil {
 		return id, nil, err
 	}
-	r := ca.Request{ID: id, Hosts: shown.DNSNames}
-	for _, ip := range shown.IPAddresses {
-		r.Hosts = append(r.Hosts, ip.String())
-	}
 	renewed := certificateFor(shown)
-	answer, err := s.issue(ctx, r, request, func(signed *intentpb.Certificate) error {
+	answer, err := s.issue(ctx, sameNames(id, shown), request, func(signed *intentpb.Certificate) error {
 		if bytes.Equal(signed.GetKey(), renewed.GetKey()) {
 			return fmt.Errorf("%w: request: it has the key of the current certificate: create a new key", replica.ErrRefused)
 		}
@@ -68,4 +64,13 @@ func (s *renewing) renew(
 		return nil
 	})
 	return id, answer, err
+}
+
+// sameNames asks for a certificate with the names of another one.
+func sameNames(id identity.ID, cert *x509.Certificate) ca.Request {
+	r := ca.Request{ID: id, Hosts: cert.DNSNames}
+	for _, ip := range cert.IPAddresses {
+		r.Hosts = append(r.Hosts, ip.String())
+	}
+	return r
 }
