@@ -29,6 +29,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/entry"
 	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
+	"pentad.dev/pentad/cmd/pentad/internal/job"
 	"pentad.dev/pentad/cmd/pentad/internal/kubefed"
 	"pentad.dev/pentad/cmd/pentad/internal/loadtest"
 	"pentad.dev/pentad/cmd/pentad/internal/login"
@@ -39,6 +40,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/registry"
 	"pentad.dev/pentad/cmd/pentad/internal/route"
 	"pentad.dev/pentad/cmd/pentad/internal/service"
+	"pentad.dev/pentad/cmd/pentad/internal/setup"
 	"pentad.dev/pentad/cmd/pentad/internal/shift"
 	"pentad.dev/pentad/cmd/pentad/internal/status"
 	"pentad.dev/pentad/cmd/pentad/internal/store"
@@ -47,18 +49,22 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/trail"
 	"pentad.dev/pentad/internal/foundation/printable"
 	"pentad.dev/pentad/process"
+	"pentad.dev/pentad/sidecar"
 	"pentad.dev/pentad/unitization/keeper/fuse"
 )
 
 func main() {
 	fuse.Main()
+	sidecar.Main()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := cli.Execute(ctx, newRoot(), os.Args[1:])
 	stop()
 	if err == nil {
 		return
 	}
-	fmt.Fprintln(os.Stderr, "pentad:", printable.Lines(process.ExplainAccess(err).Error()))
+	if message := process.ExplainAccess(err).Error(); message != "" {
+		fmt.Fprintln(os.Stderr, "pentad:", printable.Lines(message))
+	}
 	os.Exit(exit.Status(err))
 }
 
@@ -89,11 +95,13 @@ report).`,
 			dev.NewDrillCommand(),
 		),
 		group("Run",
+			setup.NewCommand(),
 			daemon.NewServerCommand(),
 			daemon.NewAgentCommand(),
 			with(daemon.NewRelayCommand(), status.NewRelayClientsCommand()),
 			daemon.NewKeeperCommand("keeper"),
 			daemon.NewSidecarCommand(),
+			daemon.NewRunCommand(),
 			daemon.NewDNSCommand(),
 		),
 		group("Sign in",
@@ -106,6 +114,7 @@ report).`,
 			doctor.NewCommand(status.Summarize),
 			service.NewCommand(),
 			route.NewCommand(),
+			job.NewCommand(),
 			cluster.NewContextCommand(),
 		),
 		group("Deploy",

@@ -10,8 +10,15 @@ import (
 	"pentad.dev/pentad/process"
 )
 
+// YesFlag adds the flag that answers the questions of Confirm. Every command that calls Confirm needs it.
+func YesFlag(cmd *cobra.Command) { cmd.Flags().Bool("yes", false, "approve without a question") }
+
 // Confirm asks the operator for an approval, and returns an error unless the answer is yes.
 func Confirm(cmd *cobra.Command, question string) error {
+	if yes, err := cmd.Flags().GetBool("yes"); err != nil || yes {
+		return err
+	}
+
 	fmt.Fprintf(cmd.OutOrStdout(), "\n%s Type yes to approve: ", question)
 	answered := make(chan string, 1)
 	go func() { // a read of standard input can't be cancelled, so after Ctrl-C it ends with the process

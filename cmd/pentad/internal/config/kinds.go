@@ -14,6 +14,7 @@ import (
 	"pentad.dev/pentad/agents/vm"
 	"pentad.dev/pentad/dev"
 	"pentad.dev/pentad/federation/server"
+	"pentad.dev/pentad/internal/tooling/setup"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/sidecar"
 	"pentad.dev/pentad/unitization/keeper"
@@ -57,8 +58,14 @@ func kinds() []kind {
 		},
 		kindOf("prometheus", func(c *queries.Config) ([]string, error) { return nil, queries.Runner{Config: c}.CheckFiles() },
 			"whether Prometheus answers, and accepts the credentials"),
+		kindOf("setup", checkSetup, "the machines: `pentad setup install --dry-run` checks each"),
 		kindOf[dev.Estate]("dev-estate", nil, "whether this machine has the programs that the estate needs"),
 	}
+}
+
+func checkSetup(file *setup.File) ([]string, error) {
+	_, err := setup.NewLayout(file, setup.History{})
+	return nil, err
 }
 
 type registryFile struct {

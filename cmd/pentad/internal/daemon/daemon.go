@@ -163,3 +163,11 @@ func logConnections(log *slog.Logger) {
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, os.Stderr))
 	}
 }
+
+// commandAfterDashes refuses arguments before --, because the flags of the command that follows would be taken for pentad's.
+func commandAfterDashes(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+		return process.Usagef("%q stands before --: put the whole command after -- (see %s --help)", args[0], cmd.CommandPath())
+	}
+	return nil
+}

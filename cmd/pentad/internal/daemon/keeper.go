@@ -25,12 +25,7 @@ their servers. The database starts closed, and ends with this process. The keepe
 if it crashes. SIGHUP replaces it by the program and the configuration that are now on disk, while the database goes on.
 See docs/guides/connect/stores/keeper.md.`
 	cmd.Example = "  pentad keeper --config /etc/pentad/keeper.yaml -- /usr/lib/postgresql/15/bin/postgres -D /var/lib/postgresql/15/main"
-	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-			return process.Usagef("%q stands before --: put the server's whole command after -- (see %s --help)", args[0], cmd.CommandPath())
-		}
-		return nil
-	}
+	cmd.Args = commandAfterDashes
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if err := system.NeedLinux("the keeper"); err != nil {
 			return &process.UsageError{Err: err}

@@ -17,6 +17,8 @@ const (
 	Unknown = 3 // no failure was found, but not every check could be made; or the result of a recovery is unknown
 	Held    = 4 // a recovery waits for a person
 	Flawed  = 5 // a recovery has passed all stages, but not everything went as planned
+
+	Interrupted = 75 // a scheduled job was stopped, or could not begin; sysexits.h calls it EX_TEMPFAIL
 )
 
 // statusError is an error with its own exit status.
@@ -29,6 +31,9 @@ type statusError struct {
 func Errorf(status int, format string, args ...any) error {
 	return statusError{errors.New(strings.Map(plain.Printed, fmt.Sprintf(format, args...))), status}
 }
+
+// Silently returns an error that ends the program with the status of another program, which has written its own message.
+func Silently(status int) error { return statusError{errors.New(""), status} }
 
 // Status returns the exit status for the error of a command.
 func Status(err error) int {

@@ -114,6 +114,7 @@ func newLoadTestApproveCommand() *cobra.Command {
 		return nil
 	})
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 

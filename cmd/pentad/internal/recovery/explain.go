@@ -17,6 +17,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/internal/presentation/recoveryexplain"
 	"pentad.dev/pentad/internal/presentation/storestate"
+	"pentad.dev/pentad/unitization/recovery"
 )
 
 func newRecoveryExplainCommand() *cobra.Command {
@@ -99,5 +100,11 @@ func writeRecoveryFigures(out io.Writer, r *v1alpha1.Recovery) {
 	if s := &r.Status; s.StartedAt != nil && s.Phase.Ended() {
 		_ = plain.Section(out, []string{"FIGURE", "MEASURED", "OBJECTIVE", "VERDICT", "BASIS"},
 			[][]string{row("RTO", s.Figures.RTO, s.Objectives.RTO), row("RPO", s.Figures.RPO, s.Objectives.RPO)})
+
+		var others [][]string
+		for _, state := range recovery.OtherState(s) {
+			others = append(others, []string{state.Name, state.Verdict})
+		}
+		_ = plain.Section(out, []string{"STATE OUTSIDE THE STORES", "RESULT"}, others)
 	}
 }

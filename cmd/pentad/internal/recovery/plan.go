@@ -218,6 +218,7 @@ func newRecoveryArmCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&d.PlanHash, "plan-hash", "", "approve the spec with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 

@@ -30,7 +30,6 @@ type recoveryStart struct {
 	spec     v1alpha1.RecoverySpec
 	decision v1alpha1.RecoveryDecision
 	facts    []string
-	yes      bool
 }
 
 func newRecoveryStartCommand() *cobra.Command {
@@ -59,7 +58,7 @@ func (s *recoveryStart) command(use, short, long string) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Long: long + followHelp, Args: cli.ExactArgs("PLAN"), PreRunE: s.complete, RunE: cli.Call(s.run)}
 	cmd.Flags().StringVar(&s.spec.Reason, "reason", "", "the reason, for the report")
 	cmd.Flags().BoolVar(&s.decision.IgnorePrecheck, "ignore-precheck", false, ignorePrecheckHelp)
-	cmd.Flags().BoolVar(&s.yes, "yes", false, "approve without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 
@@ -86,7 +85,7 @@ func (s *recoveryStart) run(cmd *cobra.Command, c *client.Client, _ []string) er
 	if !created {
 		plain.Line(cmd.OutOrStdout(), "Continuing with %s, created at %s (%s).", r.Name, plain.Date(r.CreationTimestamp.Time), cmp.Or(r.Spec.Reason, "no reason given"))
 	}
-	approved, err := approveRecovery(cmd, c, r, s.decision, s.yes)
+	approved, err := approveRecovery(cmd, c, r, s.decision)
 	switch {
 	case err == nil:
 		return followRecovery(cmd, c, approved)
@@ -166,7 +165,7 @@ func newRecoveryApproveCommand() *cobra.Command {
 			if r.Status.Phase.Ended() {
 				return process.Usagef("%s is %s, and each Recovery runs once: start another one", r.Name, r.Status.Phase)
 			}
-			if r, err = approveRecovery(cmd, c, r, d, d.PlanHash != ""); err != nil {
+			if r, err = approveRecovery(cmd, c, r, d); err != nil {
 				return err
 			}
 			return followRecovery(cmd, c, r)
@@ -174,13 +173,17 @@ func newRecoveryApproveCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&d.Step, "step", "", "the `name` of the approval step")
 	cmd.Flags().StringVar(&d.PlanHash, "plan-hash", "", "approve the plan with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	cmd.Flags().StringVar(&d.Reason, "reason", "", "the reason, for the report")
 	cmd.Flags().BoolVar(&d.IgnorePrecheck, "ignore-precheck", false, ignorePrecheckHelp)
 	return cmd
 }
 
-// approveRecovery shows a run, asks unless yes is set, and returns the approved run. It returns a usage error if it has certainly approved nothing.
-func approveRecovery(cmd *cobra.Command, c *client.Client, r *v1alpha1.Recovery, d v1alpha1.RecoveryDecision, yes bool) (*v1alpha1.Recovery, error) {
+// approveRecovery shows a run, asks unless --yes or a hash is given, and returns the approved run.
+// It returns a usage error if it has certainly approved nothing.
+func approveRecovery(cmd *cobra.Command, c *client.Client, r *v1alpha1.Recovery, d v1alpha1.RecoveryDecision) (*v1alpha1.Recovery, error) {
+	yes, _ := cmd.Flags().GetBool("yes") // all callers have the flag
+	yes = yes || d.PlanHash != ""
 	d.PlanHash = cmp.Or(d.PlanHash, r.Status.PlanHash)
 	if d.Step == "" && !d.IgnorePrecheck && r.Status.Approval.Covers(d.PlanHash) {
 		return r, nil

@@ -129,12 +129,12 @@ spec.export.confirmedRemoval, and shows the progress. With --code it doesn't ask
 	}
 	flags.register(cmd)
 	cmd.Flags().StringVar(&code, "code", "", "confirm the removal with this `code`, without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 
 func newRegistryPurgeCommand() *cobra.Command {
 	var flags exportFlags
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "purge NAME",
 		Short: "Delete all entries that Pentad has written into a registry",
@@ -144,10 +144,8 @@ shows the progress. Entries of other writers stay. To export again, set spec.exp
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return flags.run(cmd, name, func(registries client.Registries, e *answers.RegistryExport) error {
-				if !yes {
-					if err := cli.Confirm(cmd, fmt.Sprintf("Delete all %d entries that Pentad has written into %s?", e.Entries, name)); err != nil {
-						return err
-					}
+				if err := cli.Confirm(cmd, fmt.Sprintf("Delete all %d entries that Pentad has written into %s?", e.Entries, name)); err != nil {
+					return err
 				}
 				generation, err := changeExport(cmd.Context(), registries, name, func(x *v1alpha1.RegistryExport) { x.Purge = true })
 				if err != nil {
@@ -160,7 +158,7 @@ shows the progress. Entries of other writers stay. To export again, set spec.exp
 		},
 	}
 	flags.register(cmd)
-	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	cli.YesFlag(cmd)
 	return cmd
 }
 

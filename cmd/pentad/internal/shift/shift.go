@@ -74,6 +74,7 @@ func newShiftApproveCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 

@@ -48,6 +48,7 @@ store, or restore the estate. Arming again lifts the limits that earlier failove
 	}
 
 	cmd.Flags().StringVar(&decision.PlanHash, "plan-hash", "", "approve the terms with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	return cmd
 }
 

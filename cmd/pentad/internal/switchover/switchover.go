@@ -195,6 +195,7 @@ Disaster, they also refuse it while a target cell has no ready instance (docs/gu
 		}),
 	}
 	cmd.Flags().StringVar(&hash, "plan-hash", "", "approve the plan with this `hash`, without a question")
+	cli.YesFlag(cmd)
 	cmd.Flags().BoolVar(&ignorePrecheck, "ignore-precheck", false, "approve although a check of a store or a target cell is red; the audit log and an event record it")
 	return cmd
 }
