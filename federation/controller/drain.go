@@ -26,7 +26,8 @@ func drainLimit(declared v1alpha1.Lookup, plan switchover.Plan) (limit time.Dura
 // drainedTooSlowly aborts a planned switchover whose freeze has not been acknowledged in time (OWN-29). It reports whether it did.
 func (n *round) drainedTooSlowly(o *switchover.Switchover, frozen sighting) bool {
 	limit := n.heard.drainLimits[o.Name]
-	if limit == 0 || o.Phase != switchover.PhaseFrozen || o.Mode == switchover.Disaster || !n.at(frozen.at.Add(limit)) {
+	mayRollBack := o.Phase == switchover.PhaseFrozen && o.Mode != switchover.Disaster && !o.NoReturn
+	if limit == 0 || !mayRollBack || !n.at(frozen.at.Add(limit)) {
 		return false
 	}
 
