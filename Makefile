@@ -21,7 +21,7 @@ STAMP    = -X pentad.dev/pentad/process.version=$(VERSION)
 
 .DEFAULT_GOAL := help
 .PHONY: help build package image release demo drill-sale drill-stores dev kind idle test planted e2e e2e-distance e2e-versions e2e-deps e2e-clusters e2e-kind e2e-dataplanes e2e-registries e2e-entries e2e-console bench-console screenshot e2e-stores e2e-mosn bench bench-xds bench-envoy bench-demand bench-policy bench-load bench-dns bench-applications bench-etcd bench-estate bench-failover fuzz sim sim-planted drill-planted soak lint \
-	generate check-generated check-api vulncheck verify verify-changed e2e-tutorials clean check-go
+	generate check-generated check-api vulncheck verify verify-changed e2e-tutorials e2e-adopt clean check-go
 
 help: ## show this list
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -165,6 +165,9 @@ e2e-versions: build ## test rolling upgrades under load from the released build 
 
 e2e-tutorials: build ## run the commands of the tutorials
 	@PENTAD_BINARY=$(abspath $(PENTAD)) $(GO) test -tags e2e -count 1 -v -vet=off -timeout 20m ./e2e-multicluster/tutorials
+
+e2e-adopt: build ## protect Gitea and a Django site with pentad setup, on machines with real systemd; needs root (RUN=name: only those tests)
+	@PENTAD_BINARY=$(abspath $(PENTAD)) RUN="$(RUN)" LAB="$(LAB)" tools/e2e-adopt.sh
 
 e2e-deps: check-go ## the software of Kubernetes clusters, and the servers of registries and stores (ALL=1: also those that only make soak needs), installed once; without micromamba, in 10 to 30 minutes
 	@tools/e2e-deps.sh

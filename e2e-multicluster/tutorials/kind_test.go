@@ -105,7 +105,7 @@ func TestKindEstateResumesAfterEachInterruption(t *testing.T) {
 func TestKindClusterJoinsAnEstateOfTheReleasedBuild(t *testing.T) {
 	term, name := kindTerminal(t)
 	term.exports = exports
-	running := step{command: "pentad dev", want: []string{"Ctrl-C stops everything..."}}
+	running := step{Command: "pentad dev", Want: []string{"Ctrl-C stops everything..."}}
 	term.program = released.Binary(t)
 	term.startDev(running)
 	term.stop(os.Interrupt)

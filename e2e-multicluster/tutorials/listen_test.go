@@ -32,7 +32,7 @@ func TestAnEstateMovesOnlyItsAuthenticatedPorts(t *testing.T) {
 	}
 	t.Setenv("PATH", term.dir+":"+os.Getenv("PATH"))
 	start := func(listen string) {
-		term.startDev(step{command: "pentad dev", want: []string{"The estate is running."}}, "--estate", "estate.yaml", "--listen", listen)
+		term.startDev(step{Command: "pentad dev", Want: []string{"The estate is running."}}, "--estate", "estate.yaml", "--listen", listen)
 	}
 	start("")
 	term.do("pentad cluster join mine --center a >manifest", "cluster mine is declared ...")

@@ -16,22 +16,26 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/e2e-multicluster/transcript"
 	"pentad.dev/pentad/process/suite"
 )
 
 const (
 	docs         = "../../docs"
+	adoptPage    = "protect.md" // it needs machines, which the package adopt has
 	builtProgram = ".bin/pentad"
 	// patience limits each step. It is long because the machine may be busy.
 	patience = 4 * time.Minute
 )
 
+type step = transcript.Step
+
 // reading matches the commands that change nothing.
 var reading = regexp.MustCompile(`^(kind|kubectl|pentad)( \S+){0,4} (get|logs|list|show|explain|check|status)( |$)`)
 
 // fails reports whether the page shows an error of the command.
-func (s step) fails() bool {
-	return slices.ContainsFunc(s.want, func(line string) bool { return strings.HasPrefix(line, "pentad: ") })
+func fails(s step) bool {
+	return slices.ContainsFunc(s.Want, func(line string) bool { return strings.HasPrefix(line, "pentad: ") })
 }
 
 func TestTutorials(t *testing.T) {
@@ -40,7 +44,7 @@ func TestTutorials(t *testing.T) {
 		t.Fatalf("found no tutorial (error: %v)", err)
 	}
 	for _, page := range pages {
-		if name := filepath.Base(page); name != kindPage {
+		if name := filepath.Base(page); name != kindPage && name != adoptPage {
 			t.Run(name, func(t *testing.T) { newTerminal(t, t.TempDir()).follow(page) })
 		}
 	}
@@ -52,12 +56,12 @@ func (term *terminal) follow(page string, replacements ...string) {
 	if err != nil {
 		term.t.Fatal(err)
 	}
-	steps, err := parse(strings.NewReplacer(replacements...).Replace(string(text)))
+	steps, err := transcript.Parse(strings.NewReplacer(replacements...).Replace(string(text)))
 	if err != nil {
 		term.t.Fatal(err)
 	}
 	for _, s := range steps {
-		if s.command == "pentad dev delete" {
+		if s.Command == "pentad dev delete" {
 			term.stop(os.Interrupt)
 		}
 		term.run(s)
@@ -66,14 +70,14 @@ func (term *terminal) follow(page string, replacements ...string) {
 
 func TestTheCommandsThatPentadPrintsWorkWhenPasted(t *testing.T) {
 	term := newTerminal(t, filepath.Join(t.TempDir(), "Ann's clone"))
-	_, advice, _ := strings.Cut(term.startDev(step{want: []string{"Ctrl-C stops everything..."}}), "Try, in another terminal:")
+	_, advice, _ := strings.Cut(term.startDev(step{Want: []string{"Ctrl-C stops everything..."}}), "Try, in another terminal:")
 	term.exports = "export EDITOR=cat\n"
 	// A command is indented by two spaces, and its further lines by four.
 	for _, command := range regexp.MustCompile(`(?m)^  \S.*(\n    .*)*`).FindAllString(advice, -1) {
-		term.run(step{command: strings.TrimSpace(command)})
+		term.run(step{Command: strings.TrimSpace(command)})
 	}
-	term.run(step{command: "kubectl get switchovers", want: []string{"leave ... Done ..."}})
-	term.run(step{command: v1alpha1.DeclareClusterCommand("new", "hz-a"), want: []string{"cluster.pentad.dev/new created"}})
+	term.run(step{Command: "kubectl get switchovers", Want: []string{"leave ... Done ..."}})
+	term.run(step{Command: v1alpha1.DeclareClusterCommand("new", "hz-a"), Want: []string{"cluster.pentad.dev/new created"}})
 }
 
 // terminal runs commands in a directory that looks like a clone after its build.
@@ -107,26 +111,26 @@ func newTerminal(t *testing.T, dir string) *terminal {
 
 func (term *terminal) do(command string, want ...string) {
 	term.t.Helper()
-	term.run(step{command, want})
+	term.run(step{Command: command, Want: want})
 }
 
 func (term *terminal) run(s step) {
 	term.t.Helper()
 	switch {
-	case s.command == "make dev":
+	case s.Command == "make dev":
 		term.startDev(s)
-	case s.command == "make kind":
+	case s.Command == "make kind":
 		term.startDev(s, term.kindFlags...)
-	case strings.HasPrefix(s.command, "export "):
-		term.exports += s.command + "\n"
+	case strings.HasPrefix(s.Command, "export "):
+		term.exports += s.Command + "\n"
 	default:
-		term.until(s, reading.MatchString(s.command), func(ctx context.Context) ([]byte, error) {
-			cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", term.exports+s.command)
+		term.until(s, reading.MatchString(s.Command), func(ctx context.Context) ([]byte, error) {
+			cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", term.exports+s.Command)
 			cmd.Dir, cmd.Stdin, cmd.WaitDelay = term.dir, strings.NewReader("yes\n"), time.Second
 			// The user's own kubeconfig stays out of reach, also if a page forgets its export.
 			cmd.Env = append(cmd.Environ(), "KUBECONFIG="+os.DevNull, "KUBECACHEDIR="+filepath.Join(term.dir, "cache"))
 			output, err := cmd.CombinedOutput()
-			if s.fails() {
+			if fails(s) {
 				return output, nil // pentad prints the promised line only when it fails
 			}
 			return output, err
@@ -141,12 +145,12 @@ func (term *terminal) until(s step, repeat bool, try func(context.Context) ([]by
 		ctx, cancel := context.WithTimeout(term.t.Context(), term.patience)
 		output, err := try(ctx)
 		cancel()
-		if err = errors.Join(err, s.check(string(output))); err == nil {
-			term.t.Logf("$ %s\n%s", s.command, output)
+		if err = errors.Join(err, s.Check(string(output))); err == nil {
+			term.t.Logf("$ %s\n%s", s.Command, output)
 			return string(output)
 		}
 		if !repeat || errors.Is(err, errEnded) || time.Now().After(end) {
-			term.t.Fatalf("$ %s\n%s\n%v", s.command, output, err)
+			term.t.Fatalf("$ %s\n%s\n%v", s.Command, output, err)
 		}
 	}
 }

@@ -48,11 +48,21 @@ func (c command) run(ctx context.Context) (string, error) {
 // systemctl runs one command for each of its arguments, such as "enable pentad-agent", and stops at the first failure.
 func systemctl(ctx context.Context, commands ...string) error {
 	for _, line := range commands {
-		if _, err := (command{args: append([]string{"systemctl"}, strings.Fields(line)...)}).run(ctx); err != nil {
+		_, err := command{args: append([]string{"systemctl"}, strings.Fields(line)...)}.run(ctx)
+		if verb, name, _ := strings.Cut(line, " "); err != nil && strings.HasSuffix(verb, "start") {
+			return fmt.Errorf("%s has not started. %s", name, endOfLog(ctx, name))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// endOfLog quotes a unit's last messages.
+func endOfLog(ctx context.Context, name string) string {
+	log, _ := command{args: []string{"journalctl", "--output", "cat", "--lines", "8", "--unit", name}}.run(context.WithoutCancel(ctx))
+	return "Its log ends with:\n" + log
 }
 
 // unit has the properties of a systemd unit, as systemctl show prints them.

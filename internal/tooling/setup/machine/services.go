@@ -166,8 +166,7 @@ func awaitStart(ctx context.Context, unit, admin string) error {
 
 	for readAdmin(ctx, admin, "/healthz", nil) != nil {
 		if !backoff.Sleep(ctx, 100*time.Millisecond) {
-			log, _ := command{args: []string{"journalctl", "--output", "cat", "--lines", "5", "--unit", unit}}.run(context.WithoutCancel(ctx))
-			return fmt.Errorf("%s has not started within %s. Its log ends with:\n%s", unit, startsWithin, log)
+			return fmt.Errorf("%s has not started within %s. %s", unit, startsWithin, endOfLog(ctx, unit))
 		}
 	}
 	return nil
