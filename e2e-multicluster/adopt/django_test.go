@@ -67,10 +67,12 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 
 	l.exports = "export KUBECONFIG=$PWD/pentad-setup/kubeconfig\n"
 	l.do("cat >pentad-setup.yaml <<END\n"+shopFile+"END\npentad setup", "127.0.0.1:13306")
-	l.do(`for m in e1 w1; do ssh $m "sed -i \"s/'10.1.0.6', 'PORT': 3306/'127.0.0.1', 'PORT': 13306/\" /opt/site/shop/settings.py"; done`)
 	for _, machine := range []string{"n1", "w2", "w1", "e2", "e1"} {
 		installInterrupted(l, machine)
 	}
+	l.do(`for m in e1 w1; do ssh $m "sed -i \"s/'10.1.0.6', 'PORT': 3306/'127.0.0.1', 'PORT': 13306/\" /opt/site/shop/settings.py"; done`)
+	l.do("ssh e1 systemctl restart shop")
+	l.until(`ssh e1 "cd /opt/site; /usr/bin/python3 manage.py showmigrations"`) // the new address works before the estate exists
 	l.do("for seconds in 1 3 6; do timeout --signal KILL $seconds pentad setup apply --yes || true; done; pentad setup apply --yes", "Protected.")
 
 	users := startCrowd(l, map[string]user{
@@ -89,7 +91,7 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 	l.kill("e2")
 	users.judge("the database's machine dies", from, true)
 	l.revive("e2")
-	makeWhole(l, "pentad store move shop --to east --yes")
+	moveHome(l, "shop")
 
 	users.stop()
 	l.do("pentad setup remove --yes; for m in e2 e1 w1 w2 n1; do ssh $m pentad setup remove --yes; done")

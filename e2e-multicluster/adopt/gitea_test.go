@@ -133,7 +133,7 @@ func TestGiteaIsMovedTenTimesAndGivenBack(t *testing.T) {
 
 	users.stop()
 	l.follow("Undo it")
-	l.do("ssh e2 'systemctl is-active postgresql@*-main' && ssh e1 systemctl is-active gitea")
+	l.do("ssh e2 'systemctl is-active postgresql@*.service' && ssh e1 systemctl is-active gitea")
 	for _, machine := range []string{"e1", "e2", "w1", "w2", "n1"} {
 		l.refuses("ssh " + machine + " pgrep -x pentad")
 	}
@@ -144,11 +144,13 @@ func TestGiteaIsMovedTenTimesAndGivenBack(t *testing.T) {
 	users.expectWrites(storedByGitea(l))
 }
 
-// makeWhole does what the tutorial asks for after a fault, and returns when east is active again.
-func makeWhole(l *lab, moveBack string) {
+// moveHome waits until a database is whole again, and moves its primary back to east.
+func moveHome(l *lab, database string) {
 	l.t.Helper()
-	l.until(moveBack)
-	l.do("pentad setup apply --yes", "Protected.")
+	l.do("pentad setup apply", "Protected.")
+	l.do(`eval "$(pentad store move ` + database + ` --to east | sed -n 's/^To begin it, run: //p')"`)
+	l.until("pentad store list | grep 'east *Open'")
+	l.do("pentad setup apply", "Protected.")
 }
 
 func TestGiteaOutlivesAMachineARegionAndTheServers(t *testing.T) {
@@ -158,13 +160,13 @@ func TestGiteaOutlivesAMachineARegionAndTheServers(t *testing.T) {
 	l.kill("e2")
 	users.judge("the database's machine dies", from, true)
 	l.revive("e2")
-	makeWhole(l, "pentad store move gitea --to east --yes")
+	moveHome(l, "gitea")
 
 	from = time.Now()
 	l.kill("e1", "e2")
 	users.judge("the region dies", from, true)
 	l.revive("e1", "e2")
-	makeWhole(l, "pentad recovery failback leave-east --yes")
+	l.do("pentad recovery failback leave-east --yes; pentad setup apply --yes", "Protected.")
 
 	users.awaitService()
 	from = time.Now()
@@ -208,7 +210,7 @@ func TestBadSetupsAreRefusedBeforeTheDatabaseIsTouched(t *testing.T) {
 	}
 
 	old := os.Getenv("PENTAD_OLD_POSTGRES")
-	l.do(`ssh e2 "systemctl stop postgresql@*-main; cd /; runuser -u postgres -- ` + old + `/initdb /var/lib/postgresql/old >/dev/null
+	l.do(`ssh e2 "systemctl stop postgresql@*.service; cd /; runuser -u postgres -- ` + old + `/initdb /var/lib/postgresql/old >/dev/null
 		systemd-run --uid postgres ` + old + `/postgres -D /var/lib/postgresql/old"`)
 	l.until("ssh e2 pg_isready -h localhost")
 	l.refuses("ssh e2 pentad setup install e2.tar --yes", "PostgreSQL 14", "upgrade it first")

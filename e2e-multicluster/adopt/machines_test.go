@@ -24,7 +24,7 @@ import (
 const (
 	roundTrip = 30 * time.Millisecond
 	// patience limits each command and each wait. It is long because the machine may be busy.
-	patience = 4 * time.Minute
+	patience = 6 * time.Minute
 )
 
 // pageAddresses has the address by which the tutorial and the scripts know each machine. The first letter says its region.

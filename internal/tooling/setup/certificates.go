@@ -16,7 +16,7 @@ const (
 	// authorityLife is the life of the CAs. The certificates of servers and of the administrator don't renew themselves, so they last
 	// almost as long.
 	authorityLife = 10 * 365 * 24 * time.Hour
-	// firstLife is the life of all other certificates. Their processes renew them, so a forgotten bundle soon has no value.
+	// firstLife is the life of all other certificates. Their processes renew them.
 	firstLife = 30 * 24 * time.Hour
 
 	usersFile = ServerDir + "/users.crt"

@@ -63,7 +63,8 @@ type Application struct {
 	Machines []string `json:"machines"`
 	Unit     string   `json:"unit"`
 	Database string   `json:"database"`
-	// DatabasePort is the loopback port that leads to the database. The default is 10000 above the database's usual port.
+	// DatabasePort is the loopback port that leads to the database. The default is 10000 above the database's usual port,
+	// plus one for each earlier application.
 	DatabasePort int `json:"databasePort,omitempty"`
 	// When says where it runs. The default is active.
 	When sidecar.When `json:"when,omitempty"`

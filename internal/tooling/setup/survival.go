@@ -82,7 +82,7 @@ func (l *Layout) lonelyMachines(name string) (all []string) {
 
 func (l *Layout) applicationNotes(name string) (notes []string) {
 	app := l.Applications[name]
-	notes = append(notes, fmt.Sprintf("%s must use %s as its database's address. Change its own configuration on %s before you install there.",
+	notes = append(notes, fmt.Sprintf("%s must use %s as its database's address. Change its own configuration on %s after the installation.",
 		name, l.DatabaseAddress(name), strings.Join(app.Machines, " and ")))
 
 	if app.Host != "" {

@@ -144,6 +144,10 @@ func (e *estate) declare(ctx context.Context) error {
 		if apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
 			return fmt.Errorf("%w: somebody has changed what setup declares: undo that, or go on with kubectl and objects.yaml: %w", errHopeless, err)
 		}
+		if apierrors.IsInvalid(err) && strings.Contains(err.Error(), "needs level") {
+			_, reason, _ := strings.Cut(err.Error(), "needs level")
+			return errors.New("setup needs level" + reason)
+		}
 		if err != nil {
 			return err
 		}

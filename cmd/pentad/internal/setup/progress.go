@@ -44,6 +44,7 @@ func connect(cmd *cobra.Command, dir setup.Directory) (*estate, error) {
 		return nil, err
 	}
 
+	client.PrintWarnings(io.Discard) // they name steps that setup takes next
 	c, err := cli.Kubeconfig{File: dir.Kubeconfig()}.Open()
 	return &estate{Client: c, layout: layout, dir: dir, out: cmd.OutOrStdout()}, err
 }

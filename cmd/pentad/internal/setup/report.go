@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/internal/tooling/setup"
 )
 
 // evidenceWithin is how long the plans' checks may lack evidence. Load reports come every five seconds.
@@ -56,9 +58,11 @@ func (e *estate) report(ctx context.Context) error {
 
 	fmt.Fprintln(e.out)
 	plain.Line(e.out, "Protected. Only a move shows that the other side can serve, so try one:")
-	plain.Line(e.out, "  export KUBECONFIG=%s", e.dir.Kubeconfig())
-	plain.Line(e.out, "  pentad recovery start PLAN --mode Planned    # PLAN is one of %v", e.layout.Plans())
-	return nil
+	kubeconfig, err := filepath.Abs(e.dir.Kubeconfig())
+	plain.Line(e.out, "  export KUBECONFIG=%q", kubeconfig)
+	home := e.layout.RegionOf(e.layout.Databases[e.layout.History.Databases[0]].Primary)
+	plain.Line(e.out, "  pentad recovery start %s --mode Planned", setup.PlanName(home))
+	return err
 }
 
 // planFindings returns each finding that isn't green once. It leaves out that a new plan has never run, and that setup declares no capacity.

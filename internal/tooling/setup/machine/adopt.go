@@ -180,7 +180,16 @@ func adoptApplication(ctx context.Context, i setup.Instance, log *slog.Logger) e
 	if err := process.LoadConfig(filepath.Join(setup.RunDir(i.Application), "run.yaml"), &run); err != nil {
 		return err
 	}
-	if !await(ctx, log, func() error { return canRun(ctx, i, run) }) {
+
+	endBridge := func() {}
+	if !exists(dropIn(i.Unit)) {
+		var err error
+		if endBridge, err = bridge(ctx, i.Listens[0], i.Origin); err != nil {
+			return err
+		}
+	}
+	ready := await(ctx, log, func() error { return canRun(ctx, i, run) })
+	if endBridge(); !ready {
 		return nil
 	}
 

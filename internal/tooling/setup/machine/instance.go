@@ -70,7 +70,7 @@ func (in *installation) instance(ctx context.Context, i setup.Instance) {
 
 	if !done.is(config.settings().digest()) || !exists(dropIn(i.Unit)) || expired {
 		in.later(fmt.Sprintf("once the database is under its keeper, restart %s under pentad run", i.Unit))
-		in.note("From that restart on, %s must use %s as its database's address. Change its configuration now, if you haven't.",
+		in.note("Give %s the database address %s before you run `pentad setup apply`. That address works once this command has ended.",
 			i.Application, i.Listens[0])
 	}
 }

@@ -93,7 +93,7 @@ func (p *Plan) needPorts(unit, remedy string, addresses ...string) {
 		switch user := listenerOn(int(at.Port())); {
 		case user == nil:
 			p.refuse("%s can't listen on %s: %v", unit, address, err)
-		case user.unit != unit:
+		case user.unit != unit && user.unit != adoptService:
 			p.refuse("%s needs port %d, which %s uses: stop that, or %s", unit, at.Port(), user, cmp.Or(remedy, "set firstPort in the setup file"))
 		}
 	}
