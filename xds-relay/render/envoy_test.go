@@ -50,6 +50,31 @@ func TestBadListenersAreRefusedWithTheirPlaceAndValue(t *testing.T) {
 	}
 }
 
+func TestWithHoldRoutesLeaveAFreezeToGuards(t *testing.T) {
+	suite.SingleThreaded(t)
+	const cell = "rz01.hz-a"
+	for _, hold := range []bool{false, true} {
+		s := &catalog.Service{
+			Name:  "orders",
+			Ports: []*modelpb.Port{{Name: "grpc", Number: 9000, Protocol: modelpb.Protocol_PROTOCOL_GRPC}},
+			Units: &catalog.Units{
+				Type: v1alpha1.UnitSharded, Shards: 2, Epoch: 9, Hold: hold,
+				Cells:  []*catalog.Cell{{Name: cell, Unit: "rz01", Type: v1alpha1.UnitSharded, Center: "hz-a", Region: "hangzhou"}},
+				Ranges: []catalog.Range{{From: 0, To: 1, Unit: "rz01", Cells: []string{cell}, Frozen: true, Since: 9}},
+			},
+		}
+		resources, err := Service(s, View{Class: ClassEnvoy, Region: "hangzhou", Center: "hz-a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, why := take(s, routesOf(resources), unitCall{path: "/shop.Orders/Place", shard: []string{"0"}})
+		if reaches := got == (outcome{cell: cell}); reaches != hold {
+			t.Errorf("a write of a frozen shard, with hold %t: got %+v %s", hold, got, why)
+		}
+	}
+}
+
 // Guards accept gRPC calls as reads, although their method is POST.
 func TestEnvoyRoutesAGRPCReadAsAReadAtPortsWithHTTP2(t *testing.T) {
 	suite.SingleThreaded(t)

@@ -524,6 +524,38 @@ resources:
           max_concurrent_streams: 100
         local_reply_config:
           mappers:
+          - body_format_override:
+              content_type: text/html; charset=utf-8
+              text_format_source:
+                inline_string: |
+                  <!doctype html>
+                  <html lang="en">
+                  <meta charset="utf-8">
+                  <meta name="viewport" content="width=device-width, initial-scale=1">
+                  <meta name="color-scheme" content="light dark">
+                  <title>Please try again</title>
+                  <body style="font: 18px/1.5 system-ui, sans-serif; max-width: 32em; margin: 20vh auto; padding: 0 1em">
+                  <h1>Please try again</h1>
+                  <p>This site can't answer at the moment. Wait a few seconds, and reload the page.</p>
+                  </html>
+            filter:
+              and_filter:
+                filters:
+                - header_filter:
+                    header:
+                      name: accept
+                      string_match:
+                        contains: application/xhtml+xml
+                - extension_filter:
+                    name: envoy.access_loggers.extension_filters.cel
+                    typed_config:
+                      '@type': type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                      expression: response.code in [409, 502, 503, 504]
+            headers_to_add:
+            - append_action: OVERWRITE_IF_EXISTS_OR_ADD
+              header:
+                key: retry-after
+                value: "5"
           - body:
               inline_string: |
                 pentad: no cluster exports the service and port that the request names as its host
