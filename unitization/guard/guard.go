@@ -54,7 +54,7 @@ type Config struct {
 	// time, while the request waits, so it must be fast, and must not call the guard. It may be nil.
 	Observer func(Event)
 	// Limiter makes the interceptors and Handler shed overload by importance. A request passes it before the guard checks the permit,
-	// so a request that waits delays no freeze. With nil, there is no limit.
+	// so a request that waits delays no freeze. A held request gives up its place. With nil, there is no limit.
 	Limiter *shed.Limiter
 	// Ready returns why the workload can't serve a request now, or nil. Handler and the unary interceptor call it for each request, and
 	// treat an error like a freeze. Call Guard.Recheck when its result changes. It may be nil.

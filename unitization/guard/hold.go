@@ -127,12 +127,12 @@ func holdUntil(ctx context.Context, limit, timeout time.Duration) time.Time {
 }
 
 // hold returns the first decision that doesn't make the request wait, or the last refusal. The request must be in the waiting room.
-func (g *Guard) hold(ctx context.Context, until time.Time, read bool, r *Request) Decision {
-	shed.IgnoreLatency(ctx)
-	ctx, cancel := context.WithDeadline(ctx, until)
+func (g *Guard) hold(caller context.Context, until time.Time, refused Decision, read bool, r *Request) Decision {
+	shed.Release(caller) // or the requests that wait would take the places of those for other shards
+	ctx, cancel := context.WithDeadline(caller, until)
 	defer cancel()
 
-	for hadTurn := false; ; {
+	for hadTurn := false; caller.Err() == nil; {
 		changed := g.Changed()
 		d := g.decideNow(read, r)
 
@@ -144,7 +144,7 @@ func (g *Guard) hold(ctx context.Context, until time.Time, read bool, r *Request
 			_ = g.room.exit.Wait(ctx) // a request at the end of its time goes first
 			hadTurn = true
 		default:
-			hadTurn = false
+			refused, hadTurn = d, false
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -152,6 +152,7 @@ func (g *Guard) hold(ctx context.Context, until time.Time, read bool, r *Request
 			}
 		}
 	}
+	return refused
 }
 
 // holdCall decides on a unary gRPC call. Its message is in memory already.
@@ -170,5 +171,5 @@ func (g *Guard) holdCall(ctx context.Context, read bool, r *Request, message any
 		return d
 	}
 	defer g.room.leave(bytes)
-	return g.hold(ctx, holdUntil(ctx, limit, 0), read, r)
+	return g.hold(ctx, holdUntil(ctx, limit, 0), d, read, r)
 }

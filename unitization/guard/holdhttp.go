@@ -33,7 +33,7 @@ func (g *Guard) holdRequest(w http.ResponseWriter, r *http.Request, read bool, a
 	if size > 0 && !readAhead(w, r, until) {
 		return d
 	}
-	return g.hold(r.Context(), until, read, about)
+	return g.hold(r.Context(), until, d, read, about)
 }
 
 // readAhead reads the whole body into memory. Only then does net/http notice that a caller over HTTP/1.1 has left, so that its request

@@ -33,6 +33,9 @@ func (r *Refusal) serve(w http.ResponseWriter, request *http.Request) {
 		_, _ = io.Copy(io.Discard, request.Body)
 	}
 
+	if body != nil {
+		h.Set("Content-Length", strconv.Itoa(len(body))) // so that a flush completes the response
+	}
 	w.WriteHeader(code)
 	_, _ = w.Write(body) // if the connection is gone, the error has no receiver
 }

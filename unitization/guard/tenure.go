@@ -1,6 +1,9 @@
 package guard
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Standing describes the guard's cell as a whole.
 type Standing struct {
@@ -52,3 +55,9 @@ func (t *Tenure) Renew() Standing {
 
 // Release says that the program doesn't run.
 func (t *Tenure) Release() { t.write.Release() }
+
+// TakesWrites reports whether a cell takes the writes of at least one shard, according to the guard's map.
+func (g *Guard) TakesWrites(cell string) bool {
+	m := g.state.Load().own
+	return m != nil && slices.ContainsFunc(m.spans, func(sp span) bool { return !sp.frozen && slices.Contains(sp.cells, cell) })
+}

@@ -26,7 +26,7 @@ func (l *Limiter) UnaryServerInterceptor() grpc.UnaryServerInterceptor {
 		if err != nil {
 			return nil, refuseCall(ctx, err)
 		}
-		inner := &admittedContext{Context: ctx, importance: importance}
+		inner := &admittedContext{Context: ctx, importance: importance, ticket: ticket}
 		defer func() { ticket.end(!inner.ignored.Load()) }()
 		reply, err := handler(inner, req)
 		if err != nil && IsRefusal(err) {

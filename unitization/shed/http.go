@@ -24,7 +24,7 @@ func (l *Limiter) Handler(next http.Handler) http.Handler {
 		case ticket == nil:
 			next.ServeHTTP(w, r.WithContext(WithImportance(r.Context(), importance)))
 		default:
-			inner := &admittedContext{Context: r.Context(), importance: importance}
+			inner := &admittedContext{Context: r.Context(), importance: importance, ticket: ticket}
 			defer func() { ticket.end(!inner.ignored.Load()) }()
 			next.ServeHTTP(w, r.WithContext(inner))
 		}

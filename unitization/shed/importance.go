@@ -82,6 +82,7 @@ func outgoing(ctx context.Context) (string, bool) {
 type admittedContext struct {
 	context.Context
 	importance Importance
+	ticket     *Ticket
 	ignored    atomic.Bool
 }
 
@@ -102,5 +103,12 @@ func (c *admittedContext) Value(key any) any {
 func IgnoreLatency(ctx context.Context) {
 	if c, ok := ctx.Value(admittedKey{}).(*admittedContext); ok {
 		c.ignored.Store(true)
+	}
+}
+
+// Release frees the place of the request in ctx without measuring it. Call it before a long wait that costs the server nothing.
+func Release(ctx context.Context) {
+	if c, ok := ctx.Value(admittedKey{}).(*admittedContext); ok {
+		c.ticket.Release()
 	}
 }
