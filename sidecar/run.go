@@ -47,6 +47,9 @@ type Program struct {
 // Call Config.Enrol first, unless the program is a Job.
 func RunProgram(ctx context.Context, config Config, p Program, log *slog.Logger) (status int, err error) {
 	run := *cmp.Or(config.Run, &Run{})
+	if p.Job != "" {
+		run = Run{When: run.When, Instance: run.Instance, StopTimeout: run.StopTimeout} // a job takes no requests
+	}
 	run.When = cmp.Or(p.When, run.When, Always)
 	if run.Instance, err = run.instanceName(); err != nil {
 		return 0, err
@@ -185,9 +188,6 @@ func (s *Sidecar) newRunner(p Program) (*runner.Runner, error) {
 		s.inbound.count(netip.MustParseAddrPort(run.Target).Port(), 1)
 	}
 	if s.instance != nil && c.Candidate != nil {
-		if netip.MustParseAddrPort(run.Listen).Addr().IsUnspecified() {
-			return nil, process.Usagef("run.listen: %q must have this machine's address, because other instances pass requests to it", run.Listen)
-		}
 		c.Candidate.Address = run.Listen
 	}
 	return runner.New(c)
@@ -231,7 +231,8 @@ func (s *Sidecar) runStatus() *RunStatus {
 		now.Problems = append(now.Problems, err.Error())
 	}
 	if store := s.instance.UnusedStore(); store != "" {
-		now.Problems = append(now.Problems, "the program has never connected to the local address of store "+store+": make that its database host")
+		now.Problems = append(now.Problems,
+			"the program has never connected to the local address of store "+store+": make that its database host")
 	}
 	return now
 }

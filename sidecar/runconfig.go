@@ -67,7 +67,7 @@ func (r *Run) validate(guard *Guard) error {
 
 	errs := []error{cmp.Or(r.When, Always).Check("run.when"), r.validateWeb()}
 	if guard == nil && (r.Listen != "" || cmp.Or(r.When, Always) != Always) {
-		errs = append(errs, errors.New("guard.service: is required with run.listen, and with run.when: active or single"))
+		errs = append(errs, errors.New("guard.service: is required with run.listen, and to run a program when active or single"))
 	}
 	if r.Instance != "" {
 		errs = append(errs, joblease.CheckName("run.instance", r.Instance))
@@ -91,11 +91,22 @@ func (r *Run) validateWeb() error {
 	if err != nil || listen.Port() == 0 {
 		errs = append(errs, fmt.Errorf("run.listen: %q must be an IP address with a port, as in 10.1.0.5:7500", r.Listen))
 	}
-	if target, err := netip.ParseAddrPort(r.Target); err != nil || !target.Addr().IsLoopback() || target.Port() == 0 || target == listen {
-		errs = append(errs, fmt.Errorf("run.target: %q must be the program's own loopback address and port, as in 127.0.0.1:3000", r.Target))
+	if r.When == Single && listen.Addr().IsUnspecified() {
+		errs = append(errs, fmt.Errorf("run.listen: %q must have this machine's address, because other instances pass requests to it", r.Listen))
 	}
+
+	switch target, err := netip.ParseAddrPort(r.Target); {
+	case err != nil || !target.Addr().IsLoopback() || target.Port() == 0:
+		errs = append(errs, fmt.Errorf("run.target: %q must be the program's own loopback address and port, as in 127.0.0.1:3000", r.Target))
+	case target == listen || listen.Addr().IsUnspecified() && target.Port() == listen.Port():
+		errs = append(errs, fmt.Errorf("run.listen: %q includes run.target, at which the program listens: choose another port", r.Listen))
+	}
+
 	if _, err := url.ParseRequestURI(r.Health); r.Health != "" && (err != nil || !strings.HasPrefix(r.Health, "/")) {
 		errs = append(errs, fmt.Errorf("run.health: %q must be a path, as in /healthz", r.Health))
+	}
+	if parsed, err := url.Parse("//" + r.Host); err != nil || parsed.Host != r.Host {
+		errs = append(errs, fmt.Errorf("run.host: %q must be a host name, as in git.example.com", r.Host))
 	}
 	if r.Agent != "" {
 		errs = append(errs, process.Address("run.agent", r.Agent))

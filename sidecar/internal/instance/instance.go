@@ -26,6 +26,9 @@ import (
 const (
 	// maxConnections limits the callers' connections, and maxHeaderBytes the headers of a request.
 	maxConnections, maxHeaderBytes = 20_000, 96 << 10
+	// streamWindow and connectionWindow limit the unread bytes of HTTP/2. By default they are equal, so that one upload that waits stops
+	// all others on its connection.
+	streamWindow, connectionWindow = 256 << 10, 4<<20 - 1
 	// callersLearnWithin is how long an instance that leaves keeps its port open, because relays must tell all callers first.
 	callersLearnWithin = 1500 * time.Millisecond
 	// failedFile exists from a start of the program that has failed until one that succeeds.
@@ -90,6 +93,7 @@ func (i *Instance) Guard(g *guard.Guard) {
 	i.server = &http.Server{
 		Handler:           i.handler(),
 		Protocols:         &protocols,
+		HTTP2:             &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, MaxReceiveBufferPerConnection: connectionWindow},
 		ReadHeaderTimeout: 30 * time.Second,
 		IdleTimeout:       time.Hour,
 		MaxHeaderBytes:    maxHeaderBytes,

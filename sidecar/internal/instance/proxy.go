@@ -7,8 +7,11 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httputil"
+	"strconv"
 	"strings"
 	"time"
+
+	"google.golang.org/grpc/codes"
 
 	"pentad.dev/pentad/internal/foundation/errorpage"
 	"pentad.dev/pentad/unitization/guard"
@@ -39,7 +42,7 @@ func (i *Instance) handler() http.Handler {
 			*r.Context().Value(unservedKey{}).(*unserved) = unserved{returned: true, body: r.Body}
 			return
 		}
-		toProgram.ServeHTTP(w, r)
+		forward(toProgram, w, r)
 	}))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -49,9 +52,12 @@ func (i *Instance) handler() http.Handler {
 		}
 
 		// A program may answer before it has read the whole body, as Git's does. net/http then needs the body closed by the handler.
-		if r.ContentLength != 0 {
-			_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/2 always is
+		// Close reads the rest of the body, and the caller may wait for the response before it sends that.
+		if r.ProtoMajor == 1 && r.ContentLength != 0 && r.Header.Get("Upgrade") == "" {
+			controller := http.NewResponseController(w)
+			_ = controller.EnableFullDuplex() // HTTP/1.1 always can
 			defer r.Body.Close()
+			defer controller.Flush()
 		}
 
 		// The request must not count as in flight here while the holder's guard keeps it waiting, or it would block the freeze.
@@ -113,8 +119,14 @@ func (i *Instance) toHolder(w http.ResponseWriter, r *http.Request) (answered bo
 		}
 		i.change(func(s *state) { s.unreachable = holder })
 	}
-	proxy.ServeHTTP(w, out)
+	forward(proxy, w, out)
 	return answered
+}
+
+// forward keeps net/http from guessing a type for a response that has none. It might take a user's upload for HTML.
+func forward(proxy *httputil.ReverseProxy, w http.ResponseWriter, r *http.Request) {
+	w.Header()["Content-Type"] = nil
+	proxy.ServeHTTP(w, r)
 }
 
 // proxy returns a proxy that changes as little as it can.
@@ -126,6 +138,7 @@ func (i *Instance) proxy(address string) *httputil.ReverseProxy {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", address
 			r.Out.URL.RawQuery = r.In.URL.RawQuery
+			sendOnce(r.Out)
 
 			if r.In.Header.Get("X-Forwarded-For") == "" {
 				r.SetXForwarded()
@@ -153,21 +166,48 @@ func (i *Instance) fromProgram(response *http.Response) error {
 			stop()
 			_ = body.Close()
 		})
+
+		if isGRPC(response.Header) {
+			response.Body = grpcBody{body, response, here}
+		}
 	}
 	return nil
 }
 
-// failed answers a request for which the program has given no response. It may have been carried out.
+// grpcBody is the response to a gRPC call. It ends with the status ABORTED if the call's shard has moved.
+type grpcBody struct {
+	io.ReadCloser
+	response *http.Response
+	here     context.Context
+}
+
+func (b grpcBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err == nil || err == io.EOF || !errors.Is(context.Cause(b.here), guard.ErrMoved) {
+		return n, err
+	}
+
+	b.response.Trailer = http.Header{"Grpc-Status": {strconv.Itoa(int(codes.Aborted))}, "Grpc-Message": {guard.ErrMoved.Error()}}
+	return n, io.EOF
+}
+
+// failed answers a request for which the program has given no response. It may have been carried out, unless the error is errUnseen.
 func (i *Instance) failed(w http.ResponseWriter, r *http.Request, err error) {
 	if r.Context().Err() == nil {
 		i.cfg.Log.Debug("a request to the program has failed", "error", err)
 	}
 
+	code := http.StatusBadGateway
+	if errors.Is(err, errUnseen) {
+		code = http.StatusServiceUnavailable
+		w.Header().Set("Retry-After", errorpage.RetryAfter)
+	}
+
 	if !strings.Contains(r.Header.Get("Accept"), errorpage.BrowserAccepts) {
-		http.Error(w, "pentad: the program has given no response", http.StatusBadGateway)
+		http.Error(w, "pentad: the program has given no response", code)
 		return
 	}
 	w.Header().Set("Content-Type", errorpage.ContentType)
-	w.WriteHeader(http.StatusBadGateway)
+	w.WriteHeader(code)
 	_, _ = io.WriteString(w, errorpage.HTML)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -59,6 +60,15 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return t.grpc.RoundTrip(r)
 	}
 	return t.plain.RoundTrip(r)
+}
+
+// sendOnce keeps net/http from repeating a request when its connection breaks. It does that for safe methods without a body, but the
+// program may have seen the request, and even a GET may write. An empty body with the encoding identity changes nothing on the wire.
+func sendOnce(r *http.Request) {
+	safe := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions || r.Method == http.MethodTrace
+	if safe && r.Body == nil {
+		r.Body, r.TransferEncoding = io.NopCloser(strings.NewReader("")), []string{"identity"}
+	}
 }
 
 func (t *transport) closeIdle() {

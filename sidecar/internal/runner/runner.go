@@ -190,6 +190,10 @@ func (r *Runner) awaitTurn(ctx context.Context) (lease *joblease.Run, mine bool,
 		}
 	}
 
+	if r.cfg.Skip {
+		return nil, false, fmt.Errorf("%w: pentad run was asked to stop before the job began", ErrInterrupted)
+	}
+
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.StopTimeout)
 	defer cancel()
 	r.cfg.Web.Leave(leaving)
@@ -199,7 +203,9 @@ func (r *Runner) awaitTurn(ctx context.Context) (lease *joblease.Run, mine bool,
 // whoHasLease explains the last attempt to take the lease. address is where the holder takes requests, or empty.
 func (r *Runner) whoHasLease(attempt error) (why, address string) {
 	seen := r.cfg.Candidate.Seen()
-	if seen.GetSession() != "" && seen.GetAddress() != r.cfg.Candidate.Address {
+
+	// Just after a move, the holder may be in the old cell. It would refuse a request that a gateway has followed to this cell already.
+	if seen.GetSession() != "" && seen.GetAddress() != r.cfg.Candidate.Address && r.cfg.Guard.TakesWrites(seen.GetCell()) {
 		address = seen.GetAddress()
 	}
 
