@@ -1,7 +1,9 @@
 package setup
 
 import (
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path"
 	"slices"
@@ -51,8 +53,10 @@ func (s issuer) complete(b *Bundle) error {
 			}
 		}
 
+		// A certificate is kept under its names, so a corrected address or region gets a new one.
+		names := sha256.Sum256(fmt.Append(nil, c.request.ID, c.request.Hosts))
 		for files, create := range makers {
-			name := path.Base(path.Dir(c.dir)) + "-" + path.Base(c.dir) + "-" + path.Base(files.Cert)
+			name := fmt.Sprintf("%s-%s-%x-%s", path.Base(path.Dir(c.dir)), path.Base(c.dir), names[:4], path.Base(files.Cert))
 			contents, expires, err := s.kept(b.Name, name, create)
 			if err != nil {
 				return err

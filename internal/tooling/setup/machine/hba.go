@@ -18,6 +18,9 @@ const (
 // hbaWord matches a field of a rule. Quotes protect spaces and #, and a list may have spaces after its commas.
 var hbaWord = regexp.MustCompile(`(?:"[^"]*"|,[ \t]*|[^\s"#])+|#.*`)
 
+// continuation matches the end of a line that the next one continues, even in a comment.
+var continuation = regexp.MustCompile(`\\\r*(\n|$)`)
+
 // hbaRule is a line of pg_hba.conf for TCP. See https://www.postgresql.org/docs/15/auth-pg-hba-conf.html.
 type hbaRule struct {
 	// who has the type, the databases and the users, and how the method and its options.
@@ -28,7 +31,7 @@ type hbaRule struct {
 }
 
 func parseRule(line string) (r hbaRule, ok bool) {
-	words := hbaWord.FindAllString(line, -1)
+	words := hbaWord.FindAllString(continuation.ReplaceAllString(line, ""), -1)
 	if n := len(words); n > 0 && strings.HasPrefix(words[n-1], "#") {
 		words = words[:n-1]
 	}
@@ -82,19 +85,24 @@ func (l logins) sources() []netip.Addr {
 // withLogins returns pg_hba.conf with rules for the keepers at its top. It repeats each rule that admits one of the application's machines
 // for the others, after all rules that apply to them today. admits is false if it has found no such rule.
 func withLogins(text string, l logins) (result string, admits bool) {
-	lines := withoutLines(text, keeperRuleMark, clientRuleMark)
+	lines := joinContinued(withoutLines(text, keeperRuleMark, clientRuleMark))
 
 	var repeated []string
-	end := len(lines)
+	end, sources := len(lines), slices.Clone(l.sources())
 	for i, line := range lines {
 		r, ok := parseRule(line)
 		if !ok || r.who[1] == "replication" {
 			continue
 		}
-		if r.how[0] == "reject" && r.who[1] == "all" && r.who[2] == "all" && slices.ContainsFunc(l.clients, r.covers) {
+
+		rejectsAll := r.how[0] == "reject" && r.who[1] == "all" && r.who[2] == "all"
+		if rejectsAll && slices.ContainsFunc(l.clients, r.covers) {
 			end = min(end, i)
 		}
-		if slices.Contains([]string{"reject", "ident"}, r.how[0]) || !slices.ContainsFunc(l.sources(), r.covers) {
+		if rejectsAll && r.who[0] == "host" {
+			sources = slices.DeleteFunc(sources, r.covers) // no later rule admits these today
+		}
+		if slices.Contains([]string{"reject", "ident"}, r.how[0]) || !slices.ContainsFunc(sources, r.covers) {
 			continue
 		}
 
@@ -109,11 +117,29 @@ func withLogins(text string, l logins) (result string, admits bool) {
 		}
 	}
 
+	if end == len(lines) && end > 0 && isContinued(lines[end-1]) {
+		end-- // the last rule would swallow a new one
+	}
+
 	var keepers []string
 	for _, member := range append([]netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()}, l.members...) {
 		keepers = append(keepers, ruleFor([]string{"host", "postgres,replication", "pentad"}, member, []string{"scram-sha-256"})+keeperRuleMark)
 	}
 	return strings.Join(slices.Concat(keepers, lines[:end], repeated, lines[end:]), "\n") + "\n", admits
+}
+
+func isContinued(line string) bool { return strings.HasSuffix(strings.TrimRight(line, "\r"), `\`) }
+
+// joinContinued returns one element for each rule, with its line breaks.
+func joinContinued(lines []string) (rules []string) {
+	for _, line := range lines {
+		if last := len(rules) - 1; last >= 0 && isContinued(rules[last]) {
+			rules[last] += "\n" + line
+		} else {
+			rules = append(rules, line)
+		}
+	}
+	return rules
 }
 
 func ruleFor(who []string, ip netip.Addr, how []string) string {

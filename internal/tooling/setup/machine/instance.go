@@ -135,7 +135,7 @@ func checkIsolation(ctx context.Context, u unit) error {
 func startCommands(texts []string) (commands []string) {
 	for _, text := range texts {
 		section, line := "", ""
-		for part := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		for part := range strings.Lines(strings.TrimPrefix(text, "\ufeff") + "\n\n") { // an empty line ends a continued one
 			if part = strings.TrimSpace(part); strings.HasPrefix(part, "#") || strings.HasPrefix(part, ";") {
 				continue
 			}
