@@ -130,24 +130,50 @@ func TestASingleProgramPausesWithoutServers(t *testing.T) {
 	r.awaitState("running")
 }
 
-func TestAllProcessesOfASingleProgramEndInTimeIfPentadRunIsStopped(t *testing.T) {
-	u := newUnitForSingle(t)
-	config, err := json.Marshal(u.configFor(east, Run{When: Single, Instance: "e1"}))
+// runApart runs a command in east. RunProgram gets a process of its own, because the kernel kills that process if it is late.
+func (u *unit) runApart(when When, command []string) (_ *os.Process, output *os.File) {
+	config, err := json.Marshal(u.configFor(east, Run{When: when, Instance: "e1"}))
 	u.must(err)
 
-	cmd := exec.Command("/proc/self/exe", u.script(`trap "" TERM; (setsid sleep 600 &); note start; sleep 600`)...)
+	cmd := exec.Command("/proc/self/exe", command...)
 	cmd.Env = append(os.Environ(), asRun+"="+string(config))
-	output, err := cmd.StdoutPipe()
+	pipe, err := cmd.StdoutPipe()
 	u.must(err)
 	u.must(cmd.Start())
-	defer cmd.Wait()
-	defer cmd.Process.Kill()
+
+	u.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	return cmd.Process, pipe.(*os.File)
+}
+
+func TestWithoutPermitsAnActiveProgramFollowsTheIsolation(t *testing.T) {
+	t.Parallel()
+	keeps, stops := newUnit(t), newUnit(t)
+	stops.locked(func() { stops.stops = true })
+
+	for _, u := range []*unit{keeps, stops} {
+		u.runApart(Active, u.daemon("e1").Command)
+		u.awaitJournal("start e1")
+		u.locked(func() { u.noServers = true })
+	}
+	stops.awaitJournal("start e1, stop e1")
+
+	stops.locked(func() { stops.noServers = false })
+	stops.awaitJournal("start e1, stop e1, start e1")
+	keeps.awaitJournal("start e1")
+}
+
+func TestAllProcessesOfASingleProgramEndInTimeIfPentadRunIsStopped(t *testing.T) {
+	u := newUnitForSingle(t)
+	process, output := u.runApart(Single, u.script(`trap "" TERM; (setsid sleep 600 &); note start; sleep 600`))
 	u.awaitJournal("start")
 
 	// All processes have inherited the pipe, so it ends with the last of them.
-	u.must(cmd.Process.Signal(syscall.SIGSTOP))
-	u.must(output.(*os.File).SetReadDeadline(time.Now().Add(patience)))
-	_, err = io.Copy(io.Discard, output)
+	u.must(process.Signal(syscall.SIGSTOP))
+	u.must(output.SetReadDeadline(time.Now().Add(patience)))
+	_, err := io.Copy(io.Discard, output)
 	u.must(err)
 
 	const slowTest = time.Second // this test may itself be late to notice the end

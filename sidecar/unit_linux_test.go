@@ -59,8 +59,8 @@ type unit struct {
 	owned    *permitpb.Range
 	sessions map[*holderSession]bool
 	lease    *leasepb.Lease
-	// noServers makes all calls about leases fail, and storeless takes the Store from the unit.
-	noServers, storeless bool
+	// noServers makes all calls about leases fail, and permits end. storeless takes the Store from the unit, and stops gives it isolation Stop.
+	noServers, storeless, stops bool
 }
 
 // holderSession is the stream of one guard.
@@ -131,9 +131,13 @@ func (s *holderSession) Answer(_ context.Context, ask *permitpb.Ask) (*permitpb.
 	s.unit.mu.Lock()
 	defer s.unit.mu.Unlock()
 
+	if s.unit.noServers {
+		return nil, status.Error(codes.Unavailable, "no server answers")
+	}
+
 	s.closed = ask.GetClosed()
 	owned := s.unit.owned
-	m := &permitpb.Map{Unitization: "shop", Shards: 1, Epoch: owned.Since, Keep: true, Ranges: []*permitpb.Range{owned}}
+	m := &permitpb.Map{Unitization: "shop", Shards: 1, Epoch: owned.Since, Keep: !s.unit.stops, Ranges: []*permitpb.Range{owned}}
 	return &permitpb.Answer{Number: ask.GetNumber(), Revision: owned.Since, HoldsNs: int64(5 * time.Second), Maps: []*permitpb.Map{m}}, nil
 }
 
