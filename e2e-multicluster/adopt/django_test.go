@@ -73,12 +73,12 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 	l.do(`for m in e1 w1; do ssh $m "sed -i \"s/'10.1.0.6', 'PORT': 3306/'127.0.0.1', 'PORT': 13306/\" /opt/site/shop/settings.py"; done`)
 	l.do("ssh e1 systemctl restart shop")
 	l.until(`ssh e1 "cd /opt/site; /usr/bin/python3 manage.py showmigrations"`) // the new address works before the estate exists
-	l.do("for seconds in 1 3 6; do timeout --signal KILL $seconds pentad setup apply --yes || true; done; pentad setup apply --yes", "Protected.")
 
 	users := startCrowd(l, map[string]user{
 		"east": administrator(newBrowser(l, "shop.example.com", "e1", "w1"), "east"),
 		"west": administrator(newBrowser(l, "shop.example.com", "w1", "e1"), "west"),
 	})
+	l.do("for seconds in 1 3 6; do timeout --signal KILL $seconds pentad setup apply --yes || true; done; pentad setup apply --yes", "Protected.")
 	users.awaitService()
 
 	from := time.Now()

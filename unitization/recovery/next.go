@@ -22,6 +22,8 @@ type Seen struct {
 	Observe func(*v1alpha1.Recovery, *v1alpha1.StepStatus) v1alpha1.StepState
 	// Precheck returns the red checks of a planned Switchover, or an empty string.
 	Precheck func(*v1alpha1.Switchover) string
+	// NotServing describes a program that should serve after some moves and doesn't, or returns an empty string. It may be nil.
+	NotServing func([]v1alpha1.PlannedMove) string
 	// LastContact returns when the centers were last heard, or the zero time.
 	LastContact func(centers []string) time.Time
 	// Refusals counts the proposals that the state machine has refused in a row, and Refusal is its last reason.
@@ -141,6 +143,9 @@ func (r *round) conclude() {
 			waits = "step " + s.Name + ": " + s.Message
 		}
 	}
+	if waits == "" && r.held == "" {
+		waits = r.awaitPrograms()
+	}
 	if !r.Approval.Covers(r.PlanHash) {
 		r.held = "the moves have changed since the approval: review them with `pentad recovery approve " + r.name + "`"
 	}
@@ -152,6 +157,27 @@ func (r *round) conclude() {
 	default:
 		r.end(v1alpha1.RecoveryDone, r.summary(), r.seen.Now)
 	}
+}
+
+// programsStartWithin is how long a run waits for programs before it asks for a person.
+const programsStartWithin = 2 * time.Minute
+
+// awaitPrograms returns what a run whose steps have ended still waits for, or an empty string. A program under pentad run starts only after
+// its move. No step waits for it, because one that fails must not keep the later steps from the other programs.
+func (r *round) awaitPrograms() string {
+	for _, s := range r.Steps {
+		if s.Phase != v1alpha1.StepDone || r.seen.NotServing == nil {
+			continue
+		}
+		if problem := r.seen.NotServing(s.Plan); problem != "" {
+			if r.seen.Now.Sub(s.EndedAt.Time) >= programsStartWithin {
+				r.held = fmt.Sprintf("everything has moved, but %s. Repair it by its log, or run `pentad recovery abort %s` and move back",
+					problem, r.name)
+			}
+			return "everything has moved, but " + problem
+		}
+	}
+	return ""
 }
 
 // end ends the run, and with it the steps that still run.

@@ -58,6 +58,23 @@ func TestADisasterDoesNotWaitForAScaleThatLastsUntilTheFailback(t *testing.T) {
 	}
 }
 
+func TestARunIsDoneOnlyWhenItsProgramsServe(t *testing.T) {
+	w := newWorld(t, stage{users, carts}, stage{hook})
+	w.answer, w.notServing = v1alpha1.StepDone, "gitea is starting"
+	w.start("out", planned)
+
+	status := w.settle("out")
+	want(t, status, v1alpha1.RecoveryRunning, "everything has moved, but gitea is starting")
+	if last := status.Steps[2]; last.Phase != v1alpha1.StepDone {
+		t.Errorf("the step after the moves is %s, want Done", last.Phase)
+	}
+
+	w.lead("out", noon.Add(programsStartWithin))
+	want(t, &w.get("out").Status, v1alpha1.RecoveryHeld, "pentad recovery abort out")
+	w.notServing = ""
+	want(t, w.settle("out"), v1alpha1.RecoveryDone, "all steps")
+}
+
 func TestChangedMovesNeedANewApproval(t *testing.T) {
 	w := newWorld(t, stage{approval}, stage{users, carts})
 	old := v1alpha1.DecisionRecord{Action: v1alpha1.RecoveryApprove, PlanHash: w.plan("run", planned).Status.PlanHash}

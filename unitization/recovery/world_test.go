@@ -60,6 +60,8 @@ type world struct {
 	// answer is what hooks and scale steps report, and red what prechecks do.
 	answer v1alpha1.StepPhase
 	red    string
+	// notServing is what the programs of each move report.
+	notServing string
 	// open says which members of db take writes, in the order of centers.
 	open [3]bool
 	// dead is a center that is cut off. Until its permits end, its member and its cells take the writes that they took before.
@@ -193,6 +195,7 @@ type proposal struct {
 func (w *world) propose(o *v1alpha1.Recovery, now time.Time) proposal {
 	status, created := Next(w.Estate, o, Seen{
 		Now: now, Precheck: func(*v1alpha1.Switchover) string { return w.red },
+		NotServing:  func(plan []v1alpha1.PlannedMove) string { return map[bool]string{true: w.notServing}[len(plan) > 0] },
 		LastContact: func([]string) time.Time { return noon.Add(-time.Minute) },
 		Observe: func(_ *v1alpha1.Recovery, s *step) v1alpha1.StepState {
 			if s.Type() == v1alpha1.StepRejoin && w.dead != o.Spec.Plan {

@@ -153,6 +153,8 @@ type Env struct {
 	Obstacle func([]v1alpha1.PlannedMove) string
 	// Precheck returns the red checks that would stop the approval of a planned Switchover, or an empty string. It may be nil.
 	Precheck func(*v1alpha1.Switchover) string
+	// NotServing describes a program that should serve after some moves and doesn't, or returns an empty string. It may be nil.
+	NotServing func([]v1alpha1.PlannedMove) string
 	// Stores returns what the keepers' findings mean for the primaries that a shift moves, by store. It may be nil.
 	Stores func(v1alpha1.Lookup, []v1alpha1.PlannedStore) map[string]shift.Store
 	// Evidence returns what this server knows about the members of all Stores.

@@ -14,7 +14,7 @@ import (
 )
 
 // orders returns a service whose ten shards are in cell u.a. Each text has the instances of one of the cells u.a, u.b and u.c: r is ready, u
-// unhealthy, d draining, and l ready in a lane.
+// unhealthy, d draining, l ready in a lane, and s ready while its program starts.
 func orders(t *testing.T, cells ...string) *catalog.Service {
 	t.Helper()
 	s := &catalog.Service{Name: "orders", Ports: []*modelpb.Port{{Name: "grpc", Number: 1}}, Units: &catalog.Units{
@@ -29,6 +29,8 @@ func orders(t *testing.T, cells ...string) *catalog.Service {
 				e.State = modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY
 			case 'd':
 				e.State = modelpb.EndpointState_ENDPOINT_STATE_DRAINING
+			case 's':
+				e.Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelNotServing: "starting"}}
 			case 'l':
 				e.Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelLane: "test"}}
 			}
@@ -187,6 +189,15 @@ func TestATargetWithoutARunningGuardIsNotGreen(t *testing.T) {
 	for cell, want := range map[string]string{"u.b": answers.Yellow, "u.c": answers.Green} {
 		if got := cells.Explain(move(10, "u.a", cell), r)[0]; got.Light != want {
 			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}
+
+func TestAProgramServesOnlyIfAReadyInstanceRunsIt(t *testing.T) {
+	for instances, want := range map[string]bool{"s": true, "su": true, "sr": false, "r": false, "u": false, "": false} {
+		got := look(Cells{}, 1, orders(t, "r", instances)).NotServing(move(10, "u.a", "u.b"))
+		if strings.Contains(got, "orders doesn't serve in cell u.b yet (starting)") != want {
+			t.Errorf("instances %q: got %q, want a complaint: %t", instances, got, want)
 		}
 	}
 }

@@ -89,7 +89,9 @@ func (i *Instance) registration(now state) registration {
 	} else if i.Healthy() != nil {
 		r.State = "Unhealthy"
 	}
-	if unused := i.UnusedStore(); unused != "" {
+	if now.phase != serving {
+		r.Labels = map[string]string{v1alpha1.LabelNotServing: map[phase]string{waiting: "waiting", starting: "starting", gone: "exited"}[now.phase]}
+	} else if unused := i.UnusedStore(); unused != "" {
 		r.Labels = map[string]string{v1alpha1.LabelUnusedStore: unused}
 	}
 	return r

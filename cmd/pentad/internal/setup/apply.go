@@ -233,6 +233,17 @@ func (e *estate) serves(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	for _, endpoint := range service.Endpoints {
+		if endpoint.Labels[v1alpha1.LabelUnusedStore] != "" {
+			return fmt.Errorf("on %s it has never connected to %s, so it would not follow a move: give it that address for its database, "+
+				"restart %s, and open a page that needs the database", endpoint.Cluster, e.layout.DatabaseAddress(name), app.Unit)
+		}
+	}
+	serving := func(e answers.Endpoint) bool { return e.State == "Ready" && e.Labels[v1alpha1.LabelNotServing] == "" }
+	if !slices.ContainsFunc(service.Endpoints, serving) {
+		return fmt.Errorf("it doesn't serve on any machine yet: read `journalctl -u %s` there", app.Unit)
+	}
+
 	for _, machine := range app.Machines {
 		ready := func(e answers.Endpoint) bool { return e.Cluster == machine && e.State == "Ready" }
 		if !slices.ContainsFunc(service.Endpoints, ready) {

@@ -62,7 +62,7 @@ func (c *reconciler) reconcile(_ context.Context, r contract.Request[*v1alpha1.R
 	}
 	was := &r.Object.Status
 	next, created := recovery.Next(estate(r.View), r.Object, recovery.Seen{
-		Now: r.Now, Precheck: c.env.Precheck, Refusals: c.refusals, Refusal: r.Refusal,
+		Now: r.Now, Precheck: c.env.Precheck, NotServing: c.env.NotServing, Refusals: c.refusals, Refusal: r.Refusal,
 		LastContact: func(centers []string) time.Time { return c.contacts.last(r.View.Lookup(), centers, r.Now) },
 		Observe: func(o *v1alpha1.Recovery, s *v1alpha1.StepStatus) v1alpha1.StepState {
 			if s.Type() == v1alpha1.StepRejoin {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/intent"
 	"pentad.dev/pentad/federation/intent/intentpb"
@@ -86,6 +87,7 @@ func (s *Observer) Env(connected func(cluster string) (bool, bool), contacts fun
 		Unserved:  s.lacksInstances,
 	}
 
+	env.NotServing = func(plan []v1alpha1.PlannedMove) string { return s.Targets.Look().NotServing(plan) }
 	env.Readiness = (&planChecker{observer: s, env: env}).check
 	return env
 }
