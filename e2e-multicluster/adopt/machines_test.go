@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -21,11 +22,10 @@ import (
 	"pentad.dev/pentad/e2e-multicluster/netns"
 )
 
-const (
-	roundTrip = 30 * time.Millisecond
-	// patience limits each command and each wait. It is long because the machine may be busy.
-	patience = 6 * time.Minute
-)
+var roundTrip = flag.Duration("round-trip", 30*time.Millisecond, "the round trip between regions")
+
+// patience limits each command and each wait. It is long because the machine may be busy.
+const patience = 6 * time.Minute
 
 // pageAddresses has the address by which the tutorial and the scripts know each machine. The first letter says its region.
 var pageAddresses = map[string]string{"e1": "10.1.0.5", "e2": "10.1.0.6", "e3": "10.1.0.7", "w1": "10.2.0.5", "w2": "10.2.0.6", "n1": "10.3.0.5"}
@@ -54,7 +54,7 @@ func newLab(t *testing.T) *lab {
 	network, err := netns.NewNetwork(hub, places...)
 	must(t, err)
 	t.Cleanup(network.Close)
-	must(t, network.Delay(roundTrip/2))
+	must(t, network.Delay(*roundTrip/2))
 
 	l := &lab{t: t, dir: t.TempDir(), network: network, running: map[string]*exec.Cmd{}}
 	var pairs []string
