@@ -95,6 +95,10 @@ func (s *shop) checkRequests() {
 		{"404 pentad: no service", "/", "host: orders"},
 		{"404 pentad: no service", "/", "host: other", "x-pentad-service: web"},
 
+		{`503 <!doctype html>`, "/orders/crash?uid=1070", "accept: text/html,application/xhtml+xml"},
+		{`503 upstream connect error`, "/orders/crash?uid=1070", "accept: text/html"},
+		{"404 pentad: no service", "/", "host: other", "accept: text/html,application/xhtml+xml"},
+
 		{seven, "/orders", "X-User-Id: 1070"},
 		{seven, "/orders", "x-user-id: 1070", "x-pentad-shard: 99", "x-pentad-cell: rz02.hz-a"},
 		{seven, "/orders", "x-user-id: 98765432109876543210987654321070"},

@@ -146,6 +146,7 @@ func (s *shop) startServices() {
 		orders := http.NewServeMux()
 		orders.Handle("/", g.Handler(echo(unit)))
 		orders.HandleFunc("/orders/key", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("x-user-id")) })
+		orders.HandleFunc("/orders/crash", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 		orders.HandleFunc("/orders/bounce", func(w http.ResponseWriter, _ *http.Request) {
 			s.bounces.Add(1)
 			w.Header().Set("x-pentad-reason", string(guard.WrongCell))
