@@ -64,6 +64,7 @@ func BenchmarkOverhead(b *testing.B) {
 			b.Run(name, func(b *testing.B) { compareLatency(b, call, free[2], free[3]) })
 		}
 	})
+	b.Run("run", func(b *testing.B) { compareRun(b, backend.Listener.Addr().String()) })
 }
 
 // compareLatency reports how many times longer a request takes at one address than at the plain one.
