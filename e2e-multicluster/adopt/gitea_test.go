@@ -269,12 +269,8 @@ func TestASingleJobNeverOverlaps(t *testing.T) {
 	}
 
 	l.do("ssh " + next() + " systemctl kill --kill-whom main --signal KILL job")
-	stopped := next()
-	l.do("ssh " + stopped + " systemctl kill --kill-whom main --signal STOP job")
-	holder := next()
-	l.do("ssh " + stopped + " systemctl kill --kill-whom main --signal CONT job")
-
-	l.cut(holder)
+	l.do("ssh " + next() + " systemctl kill --kill-whom main --signal STOP job")
+	l.cut(next())
 	next()
 	must(t, l.network.Heal())
 

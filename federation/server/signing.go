@@ -33,6 +33,8 @@ type Signing struct {
 	Key  string `json:"key"`
 	// Validity is how long the certificates are valid. They are renewed after two thirds of that time. Default 720h.
 	Validity *metav1.Duration `json:"validity,omitempty"`
+	// Workloads lets the server renew the certificates of sidecars and keepers too. A stolen key is then valid until it is revoked.
+	Workloads bool `json:"workloads,omitempty"`
 }
 
 func (s *Signing) validate() error {
@@ -86,7 +88,9 @@ func (s *base) newIssuing() *issuing.Service {
 		OpensWithoutRead: s.env.Adjust.Planted.OpensWithoutRead,
 	}
 	if signing := s.config.Signing; signing != nil {
-		config.Signing = &issuing.Signing{Authority: s.config.intermediate, Cert: signing.Cert, Validity: signing.validity()}
+		config.Signing = &issuing.Signing{
+			Authority: s.config.intermediate, Cert: signing.Cert, Validity: signing.validity(), Workloads: signing.Workloads,
+		}
 	}
 
 	return issuing.New(config)

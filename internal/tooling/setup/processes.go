@@ -138,7 +138,7 @@ func (b *builder) server() {
 		Certificates:     b.certificate(ServerDir, identity.RoleServer, b.machine, b.Address(b.machine)),
 		RaftCertificates: raftFiles(),
 		APIClientCA:      usersFile,
-		Signing:          &server.Signing{Cert: signerFiles().Cert, Key: signerFiles().Key},
+		Signing:          &server.Signing{Cert: signerFiles().Cert, Key: signerFiles().Key, Workloads: true},
 		RoundTrip:        b.RoundTrip,
 	}
 	for _, m := range b.servers() {

@@ -44,7 +44,7 @@ flag or file.`
 	flags.StringVar((*string)(&program.When), "when", "", "`where` the program runs: always, active (in each instance of the active cell) "+
 		"or single (in one instance); replaces run.when")
 	flags.StringVar(&program.Job, "job", "", "run beside the sidecar that has this configuration, as the job with this `name`")
-	flags.BoolVar(&program.Skip, "skip", false, "for cron: exit instead of waiting if it isn't this instance's turn")
+	flags.BoolVar(&program.Skip, "skip", false, "for cron: exit instead of waiting if it isn't this instance's turn; --when is then single by default")
 
 	cmd.Args = commandAfterDashes
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error { return prepareRun(cmd, args, program) }
@@ -65,8 +65,11 @@ func prepareRun(cmd *cobra.Command, args []string, program sidecar.Program) erro
 		return &process.UsageError{Err: err}
 	}
 
+	if program.Skip && !flags.Changed("when") {
+		err = flags.Set("when", string(sidecar.Single)) // run.when is meant for the service, and would run the job on each machine
+	}
 	if program.Skip && !flags.Changed("log-level") {
-		err = flags.Set("log-level", "warn") // cron mails all output
+		err = errors.Join(err, flags.Set("log-level", "warn")) // cron mails all output
 	}
 	if flags.Changed("config") || err != nil {
 		return err

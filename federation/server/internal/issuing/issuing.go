@@ -56,6 +56,8 @@ type Signing struct {
 	Cert string
 	// Validity applies to the certificates of agents and relays.
 	Validity time.Duration
+	// Workloads says that the certificates of workloads are renewed too.
+	Workloads bool
 }
 
 // Service holds the gRPC services that sign.

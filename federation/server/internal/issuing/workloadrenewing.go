@@ -34,6 +34,9 @@ func (s *workloadRenewing) Renew(ctx context.Context, r *identitypb.WorkloadRene
 	if s.Signing == nil {
 		return nil, status.Errorf(codes.Unimplemented, "server %s signs no certificates: its configuration has no field signing", s.Name)
 	}
+	if !s.Signing.Workloads {
+		return nil, status.Errorf(codes.Unimplemented, "server %s renews no workloads: set signing.workloads in its configuration", s.Name)
+	}
 	relay, err := identity.Caller(ctx)
 	if err != nil {
 		return nil, status.Error(codes.Unauthenticated, err.Error())
