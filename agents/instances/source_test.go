@@ -341,3 +341,22 @@ func check(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestTheStateOfAnInstanceIsPublishedAndComesBackFromTheFeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sink := newSink(t)
+		s, stop := sink.run(Config{}, breakage{})
+		defer stop()
+
+		for _, want := range []string{stateUnhealthy, stateReady, stateDraining, stateUnhealthy} {
+			put(t, s, alice, "a", Request{Service: "orders.shop", Port: 1, State: want})
+			time.Sleep(time.Second) // simulated: the source collects changes
+			synctest.Wait()
+
+			records, _ := sink.log.Picture()
+			if got := fromRecords(records); len(got) != 1 || got[0].State != want {
+				t.Errorf("got %+v, want one instance that is %s", got, want)
+			}
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
 type edit = func(*UnitizationSpec)
@@ -242,6 +243,35 @@ func TestReadsOfHTTPNeedALevel(t *testing.T) {
 		u := &Unitization{Spec: UnitizationSpec{Services: []ServiceBinding{{Reads: []string{read}}}}}
 		if level, _ := LevelOf(u); (level == 4) != want || len(validateReads(nil, []string{read})) > 0 {
 			t.Errorf("%s is refused, or needs level %d", read, level)
+		}
+	}
+}
+
+func TestValidateHold(t *testing.T) {
+	hold := func(guard bool, timeout time.Duration) *Unitization {
+		return users(func(s *UnitizationSpec) {
+			s.Guard, s.Hold = guard, &HoldTerms{Timeout: &metav1.Duration{Duration: timeout}}
+		})
+	}
+	expect(t, Validate(hold(true, 2*time.Second)))
+	expect(t, Validate(hold(true, 2*time.Minute)))
+	expect(t, Validate(hold(true, 0)), mistake{"spec.hold.timeout", "0s", "must be 2s to 2m"})
+	expect(t, Validate(hold(true, 121*time.Second)), mistake{"spec.hold.timeout", "2m1s", "must be 2s to 2m"})
+	expect(t, validateHold(field.NewPath("hold"), &hold(false, time.Minute).Spec), mistake{"hold", "", "needs spec.guard: true"})
+
+	u := users(func(s *UnitizationSpec) { s.Hold = &HoldTerms{} })
+	if Default(u); u.Spec.HoldTimeout() != 30*time.Second {
+		t.Errorf("the default timeout is %s, want 30s", u.Spec.HoldTimeout())
+	}
+}
+
+func TestHoldAndOtherStateNeedLevel6(t *testing.T) {
+	for want, o := range map[string]Object{
+		"spec.hold":       &Unitization{Spec: UnitizationSpec{Hold: &HoldTerms{}}},
+		"spec.otherState": &RecoveryPlan{Spec: RecoveryPlanSpec{OtherState: []OtherState{{Name: "uploads"}}}},
+	} {
+		if level, got := LevelOf(o); level != 6 || !strings.Contains(got, want) {
+			t.Errorf("got level %d for %q, want 6 for %s", level, got, want)
 		}
 	}
 }

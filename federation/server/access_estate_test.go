@@ -55,7 +55,7 @@ var rightsOfRoutes = map[string]string{
 	"GET /pentad/leadership": "read", "GET /pentad/status": "read", "GET /pentad/switchovers/{name}": "read", "GET /pentad/drain": "read",
 	"GET /pentad/reconciliation": "read", "GET /pentad/servers": "read", "GET /pentad/identities": "read", "GET /pentad/joining": "read",
 	"GET /v1/services": "read", "GET /v1/services/{name}": "read", "GET /v1/load": "read", "GET /v1/stores": "read", "GET /v1/stores/{name}": "read",
-	"GET /v1/shifts/{name}": "read", "GET /v1/PLURAL": "read", "GET /v1/PLURAL/{name}": "read",
+	"GET /v1/jobs": "read", "GET /v1/shifts/{name}": "read", "GET /v1/PLURAL": "read", "GET /v1/PLURAL/{name}": "read",
 
 	"POST /v1/loadtests/{name}/heartbeat": "operate",
 

@@ -67,11 +67,11 @@ func TestAgentsAndRelaysCallOnlyTheirOwnMethods(t *testing.T) {
 	e := newEstate(t, 1)
 	e.leader()
 
-	// Other tests show which feeds, permits and certificates each caller gets from these methods.
+	// Other tests show which feeds, permits, leases and certificates each caller gets from these methods.
 	const both = "Publish Subscribe Hold Rules Renew Confirm"
 	for source, allowed := range map[*identity.Source]string{
 		e.source(identity.RoleAgent, "vm"):     both + " Sign Content Tunnel",
-		e.source(identity.RoleRelay, "vm/one"): both,
+		e.source(identity.RoleRelay, "vm/one"): both + " Call",
 	} {
 		conn, err := peering.Dial(e.configs[0].Listen.GRPC, source.Client(identity.RoleServer), nil)
 		check(t, err)

@@ -43,6 +43,12 @@ func TestEachFaultGivesItsFindingAndDecidesTheLight(t *testing.T) {
 		{red, "steps", "the hook in-hz", func(e *estate) { e.first(step{Hook: "in-hz"}) }},
 		{red, "steps", "silent agent of cluster sz", func(e *estate) { e.first(step{Hook: "in-sz"}); e.silent = "sz" }},
 
+		{yellow, "otherState", "Pentad doesn't move it", func(e *estate) { e.plan.Spec.OtherState = []v1alpha1.OtherState{{Name: "uploads"}} }},
+		{yellow, "otherState", "no step calls the hook in-sz in this mode", func(e *estate) {
+			e.first(step{Hook: "in-sz", Modes: []v1alpha1.SwitchoverMode{"Planned"}})
+			e.plan.Spec.OtherState = []v1alpha1.OtherState{{Name: "uploads", Hook: "in-sz"}}
+		}},
+
 		{red, "stores", "check disk", func(e *estate) { e.fails(1, "disk") }},
 		{red, "stores", "1 of 3 members would remain", func(e *estate) { e.fails(2, fence.CheckServer) }},
 		{red, "stores", "1 of 2 members would remain", func(e *estate) { e.store("pair", "sh", "hz") }},

@@ -14,7 +14,7 @@ import (
 )
 
 // orders returns a service whose ten shards are in cell u.a. Each text has the instances of one of the cells u.a, u.b and u.c: r is ready, u
-// unhealthy, d draining, l ready in a lane, and s ready while its program starts.
+// unhealthy, d draining, l ready in a lane, s ready while its program starts, and n ready without having used its store.
 func orders(t *testing.T, cells ...string) *catalog.Service {
 	t.Helper()
 	s := &catalog.Service{Name: "orders", Ports: []*modelpb.Port{{Name: "grpc", Number: 1}}, Units: &catalog.Units{
@@ -33,6 +33,8 @@ func orders(t *testing.T, cells ...string) *catalog.Service {
 				e.Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelNotServing: "starting"}}
 			case 'l':
 				e.Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelLane: "test"}}
+			case 'n':
+				e.Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelUnusedStore: "db"}}
 			}
 			slice.Endpoints = append(slice.Endpoints, e)
 		}
@@ -82,6 +84,7 @@ func TestEachShortfallOfATargetIsNamed(t *testing.T) {
 		"draining or in lanes": {"dl", 10, nil, answers.Red, "no instance is ready"},
 		"silent":               {"rrr", 10, func(s *catalog.Service) { s.Units.Cells[1].Clusters[0].Silent = true }, answers.Red, "is silent"},
 		"partly ready":         {"rrru", 10, nil, answers.Yellow, "only 3 of 4"},
+		"an unused store":      {"rrn", 10, nil, answers.Yellow, "never connected to the local address of store db"},
 		"fewer":                {"r", 10, nil, answers.Yellow, "have 3 instances now, and would have 1"},
 		"fewer for few shards": {"r", 3, nil, answers.Green, ""},
 		"overloaded":           {"rr", 7, capacity, answers.Yellow, "210 calls/s would exceed the capacity of 200"},

@@ -156,3 +156,15 @@ func TestOnlyACountSaysThatNothingWasLost(t *testing.T) {
 		}
 	}
 }
+
+func TestThePageNamesStateThatWasNotMoved(t *testing.T) {
+	o := disaster(1)
+	o.Status.OtherState = []v1alpha1.OtherState{{Name: "<uploads>"}}
+
+	page := render(t, New(o, time.Time{}, "v1"))
+	for _, want := range []string{"State outside the stores", "&lt;uploads&gt;", "not covered"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"time"
 
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc/codes"
@@ -70,10 +71,19 @@ func (s *workloadRenewing) renew(ctx context.Context, r *identitypb.WorkloadRene
 
 	// A renewal never gives a longer life than the first signer has chosen.
 	next := sameNames(id, chain[0])
-	next.Validity = min(s.Signing.Validity, identity.Life(chain[0]))
+	next.Validity = s.Signing.Validity
+	if !endsWithSigner(chain) {
+		next.Validity = min(next.Validity, identity.Life(chain[0]))
+	}
 
 	answer, err := s.issue(ctx, next, r.GetRequest(), func(*intentpb.Certificate) error { return nil })
 	return id, answer, err
+}
+
+// endsWithSigner reports whether the end of its signer has shortened a certificate's life. Nobody has chosen such a life, so it must not
+// limit the certificates of the next signer.
+func endsWithSigner(chain []*x509.Certificate) bool {
+	return len(chain) > 1 && chain[1].NotAfter.Sub(chain[0].NotAfter).Abs() <= 2*time.Second
 }
 
 // shownChain returns the certificate in a request, if its key has signed the request.
