@@ -138,3 +138,30 @@ func TestNounsAreListedAndShownByARealServer(t *testing.T) {
 	demand(t, a.fails(args("token revoke agent/hz-a-vm")...), "pentad certs revoke agent hz-a-vm")
 	demand(t, a.fails(args("agent --config agent.yaml")...), "--kubeconfig doesn't apply")
 }
+
+func TestEveryCommandThatAsksTakesYes(t *testing.T) {
+	asking := []string{
+		"load-test approve", "recovery approve", "recovery arm", "recovery failback", "recovery start", "registry confirm", "registry purge",
+		"setup apply", "setup init", "setup install", "setup remove", "shift approve", "store arm", "switchover approve",
+	}
+	for _, path := range asking {
+		if cmd, rest, err := newRoot().Find(strings.Fields(path)); err != nil || len(rest) > 0 || cmd.Flag("yes") == nil {
+			t.Errorf("pentad %s lacks --yes: %v", path, err)
+		}
+	}
+
+	// This finds a new question whose file doesn't add the flag.
+	files, err := filepath.Glob("internal/*/*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("got %d files: %v", len(files), err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Count(string(text), "cli.Confirm(") > strings.Count(string(text), "cli.YesFlag(") {
+			t.Errorf("%s asks more questions than it has calls of cli.YesFlag", file)
+		}
+	}
+}

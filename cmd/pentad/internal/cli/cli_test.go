@@ -87,3 +87,27 @@ func TestAnInterruptEndsAQuestion(t *testing.T) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
+
+func TestYesAnswersAQuestionBeforeItIsAsked(t *testing.T) {
+	for _, c := range []struct {
+		flag, typed     string
+		asked, approved bool
+	}{
+		{"--yes", "no\n", false, true},
+		{"--yes=false", "yes\r\n", true, true},
+		{"--yes=false", "y\n", true, false},
+		{"--yes=false", "", true, false},
+	} {
+		var out strings.Builder
+		cmd := &cobra.Command{SilenceUsage: true, SilenceErrors: true}
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return Confirm(cmd, "Go?") }
+		YesFlag(cmd)
+		cmd.SetIn(strings.NewReader(c.typed))
+		cmd.SetOut(&out)
+		cmd.SetArgs([]string{c.flag})
+
+		if err := cmd.ExecuteContext(t.Context()); (err == nil) != c.approved || strings.Contains(out.String(), "Go?") != c.asked {
+			t.Errorf("%+v: got %v and the output %q", c, err, &out)
+		}
+	}
+}

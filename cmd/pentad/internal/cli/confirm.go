@@ -15,8 +15,8 @@ func YesFlag(cmd *cobra.Command) { cmd.Flags().Bool("yes", false, "approve witho
 
 // Confirm asks the operator for an approval, and returns an error unless the answer is yes.
 func Confirm(cmd *cobra.Command, question string) error {
-	if yes, err := cmd.Flags().GetBool("yes"); err != nil || yes {
-		return err
+	if yes, _ := cmd.Flags().GetBool("yes"); yes { // without the flag, it asks
+		return nil
 	}
 
 	fmt.Fprintf(cmd.OutOrStdout(), "\n%s Type yes to approve: ", question)

@@ -105,7 +105,7 @@ func TestAnApprovalOfAnOutdatedPlanIsKnownToBeRefused(t *testing.T) {
 	cmd.SetOut(io.Discard)
 
 	r := &v1alpha1.Recovery{ObjectMeta: metav1.ObjectMeta{Name: "out-1"}}
-	_, err = approveRecovery(cmd, c, r, v1alpha1.RecoveryDecision{PlanHash: "old"}, true)
+	_, err = approveRecovery(cmd, c, r, v1alpha1.RecoveryDecision{PlanHash: "old"})
 	if got := exit.Status(err); got != exit.Usage {
 		t.Errorf("got %v with status %d, want status %d", err, got, exit.Usage)
 	}
