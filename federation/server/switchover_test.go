@@ -9,6 +9,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/unitization/fence"
 	"pentad.dev/pentad/unitization/switchover"
@@ -149,4 +151,30 @@ func refused(t *testing.T, err error, kind func(error) bool, field, says string)
 		}
 	}
 	t.Errorf("want %s: %s, got %v", field, says, err)
+}
+
+func TestASlowWriteAbortsAPlannedMoveThatHoldsRequests(t *testing.T) {
+	t.Parallel()
+	u := newUnits(t, 1, unitsOptions{times: frozenLong})
+	comes(t, "declaration of hold", func() error { // the estate must reach its level first
+		o, err := u.api.Unitizations().Get(t.Context(), "users", metav1.GetOptions{})
+		check(t, err)
+
+		o.Spec.Hold = &v1alpha1.HoldTerms{Timeout: &metav1.Duration{Duration: 2 * time.Second}}
+		_, err = u.api.Unitizations().Update(t.Context(), o, metav1.UpdateOptions{})
+		return err
+	})
+	w := u.write()
+	w.flows(0, "rz01.hz-a")
+
+	slow, _ := u.admits("hz-a", 3)
+	defer slow.Release()
+	u.begin("out", evacuate(v1alpha1.SwitchoverPlanned, "hz-a"))
+	eventually(t, "abort", patient, func() bool { return u.read("out").Status.Phase == v1alpha1.PhaseAborted })
+
+	if got := u.read("out").Status.Message; !strings.Contains(got, "within 1s") || !strings.Contains(got, "spec.hold.timeout") {
+		t.Errorf("got the message %q, want the limit and the remedy", got)
+	}
+	w.flows(0, "rz01.hz-a")
+	u.unlocked()
 }
