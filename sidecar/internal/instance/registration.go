@@ -44,7 +44,7 @@ func (i *Instance) register(ctx context.Context) error {
 			health = i.logChange(health, i.Healthy(), "the instance takes no calls", "the instance is ready")
 			body, _ := json.Marshal(i.registration(now)) // strings and numbers can always be encoded
 
-			if !bytes.Equal(body, sent) || time.Since(sentAt) >= renewEvery {
+			if !bytes.Equal(body, sent) || failure != "" || time.Since(sentAt) >= renewEvery {
 				sent, sentAt = body, time.Now()
 				err := i.callAgent(ctx, agent, http.MethodPut, body)
 				failure = i.logChange(failure, err, "can't register at the agent", "registered at the agent again")
