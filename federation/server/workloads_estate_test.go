@@ -109,6 +109,32 @@ func TestAWorkloadRenewsItsCertificateThroughARelay(t *testing.T) {
 	}
 }
 
+func TestAnAgentAndARelayRenewCertificatesThatWereMadeElsewhere(t *testing.T) {
+	t.Parallel()
+	s := newSigningShop(t, 30*time.Minute)
+	create(t, s.api.Clusters(), clusterIn("s1", "s1"))
+	p := s.newShopSite("s1")
+
+	life := scaled(6 * time.Second)
+	for _, files := range []identity.Files{p.agent.Certificates, p.relay.Certificates} {
+		check(t, s.authority.Issue(ca.Request{ID: loaded(t, files).ID(), Hosts: []string{"127.0.0.1"}, Validity: life}, files))
+	}
+	p.agent.Renew, p.relay.Renew = true, true
+	check(t, errors.Join(p.agent.Enrol(t.Context(), s.log), p.relay.Enrol(t.Context(), s.log)))
+	p.startRelay()
+	p.startAgent()
+
+	for _, dataDir := range []string{p.agent.DataDir, p.relay.DataDir} {
+		source := loaded(t, join.Files(dataDir))
+		eventually(t, "renewal for "+source.ID().String(), patient, func() bool {
+			_, err := source.Reload()
+			return err == nil && identity.Life(source.Certificate()) == 30*time.Minute
+		})
+	}
+	p.startDataPlane()
+	p.waitFor("s1:1", patient)
+}
+
 func TestARenewalNeedsTheKeyOfAValidWorkload(t *testing.T) {
 	t.Parallel()
 	p := newRelayedSite(t)
@@ -184,30 +210,65 @@ func TestASignerNearItsEndDoesNotShortenLaterRenewals(t *testing.T) {
 	}
 }
 
-func TestAJobIsLeasedThroughARelayAndListed(t *testing.T) {
-	t.Parallel()
-	p := newRelayedSite(t)
-	create(t, p.api.Centers(), center("s2", "west"))
-	create(t, p.api.Clusters(), clusterIn("s2", "s2"))
-	create(t, p.api.Unitizations(), &v1alpha1.Unitization{ObjectMeta: named("shop"), Spec: v1alpha1.UnitizationSpec{
+// declareShop declares the unit shop, which is active in the center s1 and has a standby in s2.
+func (s *shop) declareShop() {
+	cells := []v1alpha1.Cell{{Center: "s1"}, {Center: "s2", Standby: true}}
+	create(s.t, s.api.Unitizations(), &v1alpha1.Unitization{ObjectMeta: named("shop"), Spec: v1alpha1.UnitizationSpec{
 		Shards: 1,
 		Guard:  true,
-		Units: []v1alpha1.Unit{{
-			Name: "shop", Shards: []v1alpha1.ShardRange{{}}, Cells: []v1alpha1.Cell{{Center: "s1"}, {Center: "s2", Standby: true}},
-		}},
+		Units:  []v1alpha1.Unit{{Name: "shop", Shards: []v1alpha1.ShardRange{{}}, Cells: cells}},
 	}})
+}
 
-	candidate := func(certified, cell, instance string) *joblease.Candidate {
-		relay, boot := leasepb.NewLeasesClient(p.dialRelay(p.source(identity.RoleWorkload, "cell/"+certified))), time.Now()
-		return &joblease.Candidate{
-			Call:      func(ctx context.Context, r *leasepb.Request) (*leasepb.Response, error) { return relay.Call(ctx, r) },
-			Clock:     permit.SystemClock(),
-			SinceBoot: func() time.Duration { return time.Since(boot) },
-			Cell:      cell,
-			Job:       "report",
-			Instance:  instance,
-		}
+// candidate returns an instance that asks the site's relay for a job of a cell. Its certificate is for the cell certified.
+func (p *shopSite) candidate(certified, cell, instance string) *joblease.Candidate {
+	relay, boot := leasepb.NewLeasesClient(p.dialRelay(p.source(identity.RoleWorkload, "cell/"+certified))), time.Now()
+	return &joblease.Candidate{
+		Call:      func(ctx context.Context, r *leasepb.Request) (*leasepb.Response, error) { return relay.Call(ctx, r) },
+		Clock:     permit.SystemClock(),
+		SinceBoot: func() time.Duration { return time.Since(boot) },
+		Cell:      cell,
+		Job:       "report",
+		Instance:  instance,
 	}
+}
+
+func awaitLease(t *testing.T, c *joblease.Candidate) (run *joblease.Run) {
+	t.Helper()
+	comes(t, "lease", func() (err error) {
+		if run, err = c.Try(t.Context()); run == nil {
+			return errors.Join(errors.New(c.Instance+" has no lease"), err)
+		}
+		return nil
+	})
+	return run
+}
+
+func TestALeaseIsRenewedAfterTheLossOfTheLeaderAndOfTheNearestServer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 3, "s1", "s2")
+	s.declareShop()
+	run := awaitLease(t, s.sites["s1"].candidate("shop.s1", "shop.s1", "vm1"))
+	s.sites["s1"].start("lease", run.Keep)
+
+	for _, server := range []func() int{s.leader, func() int { return 0 }} {
+		i := server()
+		s.stop(i)
+
+		// The first renewal may have been answered before the server stopped.
+		for range 2 {
+			end := run.End()
+			eventually(t, "renewal", patient, func() bool { return run.End() > end })
+		}
+		s.start(i)
+	}
+}
+
+func TestAJobIsLeasedThroughARelayAndListed(t *testing.T) {
+	t.Parallel()
+	p := newShop(t, 1, "s1", "s2").sites["s1"]
+	p.declareShop()
+
 	listed := func(state string, interruptions uint32) {
 		t.Helper()
 		got, err := p.api.Jobs(t.Context())
@@ -217,23 +278,16 @@ func TestAJobIsLeasedThroughARelayAndListed(t *testing.T) {
 		}
 	}
 
-	var run *joblease.Run
-	first := candidate("shop.s1", "shop.s1", "vm1")
-	comes(t, "lease", func() (err error) {
-		if run, err = first.Try(t.Context()); run == nil {
-			return errors.Join(errors.New("vm1 has no lease"), err)
-		}
-		return nil
-	})
+	run := awaitLease(t, p.candidate("shop.s1", "shop.s1", "vm1"))
 	listed(answers.JobRunning, 0)
 
-	if second, err := candidate("shop.s1", "shop.s1", "vm2").Try(t.Context()); second != nil || err != nil {
+	if second, err := p.candidate("shop.s1", "shop.s1", "vm2").Try(t.Context()); second != nil || err != nil {
 		t.Errorf("a second instance got %v and %v, want it to wait", second, err)
 	}
-	if _, err := candidate("bank.s1", "shop.s1", "vm3").Try(t.Context()); status.Code(err) != codes.PermissionDenied {
+	if _, err := p.candidate("bank.s1", "shop.s1", "vm3").Try(t.Context()); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("the workload of another cell got %v, want a refusal", err)
 	}
-	if _, err := candidate("shop.s2", "shop.s2", "vm4").Try(t.Context()); err == nil || !strings.Contains(err.Error(), "may not speak for") {
+	if _, err := p.candidate("shop.s2", "shop.s2", "vm4").Try(t.Context()); err == nil || !strings.Contains(err.Error(), "may not speak for") {
 		t.Errorf("through the relay of another center: got %v, want a refusal", err)
 	}
 
