@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -8,11 +9,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/uuid"
 	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/agents"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/intent"
+	"pentad.dev/pentad/federation/intent/intentpb"
 	"pentad.dev/pentad/federation/server"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/sidecar"
@@ -92,6 +98,7 @@ func checkLayout(t *testing.T, l *Layout) {
 		t.Errorf("the summary has the machines %v, want %v", got, l.History.Machines)
 	}
 	checkObjectsYAML(t, l)
+	checkAdmission(t, l)
 
 	var listening, needed []string
 	for _, machine := range l.History.Machines {
@@ -145,6 +152,43 @@ func checkObjectsYAML(t *testing.T, l *Layout) {
 		if v1alpha1.Default(got); !v1alpha1.SpecEqual(got, want) {
 			t.Errorf("objects.yaml has:\n%s\nwant %+v", documents[i], want)
 		}
+	}
+}
+
+// checkAdmission checks that the servers' state machine accepts the objects in their order.
+func checkAdmission(t *testing.T, l *Layout) {
+	t.Helper()
+	machine, err := intent.New(intent.Config{})
+	check(t, err)
+
+	index := uint64(0)
+	apply := func(what string, c *intentpb.Command) {
+		index++
+		c.Id, c.ProposedAtUnixMs = fmt.Appendf(nil, "%0*d", intent.IDSize, index), time.Now().UnixMilli()
+		encoded, err := intent.Encode(c)
+		check(t, err)
+
+		result, err := intent.DecodeResult(machine.Apply(index, encoded))
+		if check(t, err); !result.OK {
+			t.Errorf("%s is refused: %v", what, result.Errors())
+		}
+	}
+
+	apply("the server", &intentpb.Command{Operation: &intentpb.Command_SetServer{SetServer: &intentpb.SetServer{Server: &intentpb.Server{
+		Name: "s", Region: "r", Center: "c", Folder: string(uuid.NewUUID()), Raft: "s:1", Grpc: "s:2", Api: "s:3", Level: intent.Level,
+	}}}})
+	apply("the level", &intentpb.Command{Operation: &intentpb.Command_RaiseLevel{RaiseLevel: &intentpb.RaiseLevel{Level: intent.Level}}})
+
+	for _, o := range l.Objects() {
+		o.SetUID(uuid.NewUUID())
+		o.SetGeneration(1)
+		o.SetCreationTimestamp(metav1.Now())
+		v1alpha1.DeriveStatus(o, machine.View().Lookup())
+		value, err := json.Marshal(o)
+		check(t, err)
+
+		create := &intentpb.Create{Kind: v1alpha1.KindOf(o), Name: o.GetName(), Value: value}
+		apply(create.GetKind()+" "+o.GetName(), &intentpb.Command{Operation: &intentpb.Command_Create{Create: create}})
 	}
 }
 
