@@ -27,7 +27,11 @@ func (d *Driver) Follow(ctx context.Context, step fence.Step) error {
 		}
 	}
 	err := d.replicate(ctx, step, target, func(_, source *survey) error {
-		if token := step.Order.Token; !source.open || token > 0 && !source.hasToken(token) {
+		switch token := step.Order.Token; {
+		case token > 0 && source.token() > token:
+			// A later switchover may have given up writes that this member has copied. Only its order may remove them.
+			return fmt.Errorf("it has the newer token %d, and this member has not received that order: check the member's agent", source.token())
+		case !source.open || token > 0 && source.token() != token:
 			return fmt.Errorf("it is not open under the token %d yet", token)
 		}
 		return nil

@@ -98,6 +98,45 @@ func TestWritesOfAMemberThatWasPromotedByHandStayUntilAnOrderDiscardsThem(t *tes
 	}
 }
 
+// The keeper would take a loss under an order that the member has already carried out for a promotion by hand.
+func TestAnOutdatedOrderNeitherReportsNorRemovesWrites(t *testing.T) {
+	t.Parallel()
+	w := create(t, 0, "a", "b", "c").start(t)
+	w.Move(10, "b")
+
+	// Member a gets no further order. It has two writes that a Disaster gives up, and then b is the primary again.
+	position := w.Fence(20, "c")
+	w.write("b", 2)
+	w.Eventually("copy the writes to a", func(context.Context) error {
+		if ids := w.IDs("a"); len(ids) != 2 {
+			return fmt.Errorf("it has %v", ids)
+		}
+		return nil
+	})
+	w.Fence(20, "b")
+	w.Finish(20, "c", position, "c")
+	w.Give(fence.Order{Action: fence.Open, Member: "c", Token: 20, Step: 3}, "b")
+	w.Move(30, "b", "b", "c")
+
+	var err error
+	w.Eventually("notice that a doesn't stream", func(ctx context.Context) error {
+		err = w.Try(ctx, "a", fence.Order{Action: fence.Open, Member: "b", Token: 10, Step: 3}, nil)
+		if err == nil && len(w.Node("a").Losses()) < 2 {
+			return errors.New("its receiver is still connected")
+		}
+		return nil
+	})
+	if ids, losses := w.IDs("a"), w.Node("a").Losses(); len(ids) != 2 || len(losses) != 1 || losses[0].Transactions != 0 {
+		t.Fatalf("a has %v and reports %+v, want both ids, and only the empty loss of the first move", ids, losses)
+	}
+	expectError(t, err, "newer token 30")
+
+	w.Give(fence.Order{Action: fence.Open, Member: "b", Token: 30, Step: 3}, "a")
+	if losses := w.Node("a").Losses(); len(losses) != 2 || losses[1].Transactions != 2 {
+		t.Errorf("a reports %+v under the newest order, want 2 lost transactions", losses)
+	}
+}
+
 func TestAFenceEndsATransactionWithManySubtransactions(t *testing.T) {
 	t.Parallel()
 	w := create(t, 0, "a", "b").start(t)
