@@ -114,11 +114,7 @@ func newEstate(t *testing.T, seed uint64, units bool, p plant) *estate {
 			break
 		}
 		e.newRelay(center)
-		relay := feed.Peer{
-			Name: relayOf(center), Address: relayOf(center) + ":1",
-			TLS: e.issue(e.authority, identity.RoleAgent, clusterOf(center)).Client(identity.RoleRelay),
-		}
-		e.newWriter(center, []feed.Peer{relay})
+		e.newWriter(center, []feed.Peer{e.relayPeer(center)})
 		if units {
 			e.newStore(center)
 			e.newGuards(center)

@@ -188,7 +188,7 @@ func (d *driver) Follow(ctx context.Context, step fence.Step) error {
 	token, target := step.Order.Token, d.machines[step.Order.Member]
 	var loss fence.Loss
 	err := d.query(ctx, pollLimit, func() error {
-		hasToken := target.open && target.token >= token
+		hasToken := target.open && target.token == token
 		if !d.sees(target) || !hasToken && !target.data.contains(d.data) {
 			return errNotYet
 		}
@@ -200,7 +200,7 @@ func (d *driver) Follow(ctx context.Context, step fence.Step) error {
 		return nil
 	})
 	if err == nil {
-		err = step.Lost(loss)
+		err = d.report(step, loss)
 	}
 	if err != nil {
 		return err
@@ -224,6 +224,15 @@ func (d *driver) Follow(ctx context.Context, step fence.Step) error {
 	})
 }
 
+// report passes a loss to the keeper. Nobody promotes a member by hand here, so the keeper has no reason to refuse it.
+func (d *driver) report(step fence.Step, loss fence.Loss) error {
+	err := step.Lost(loss)
+	if err != nil {
+		_ = d.do(func() { d.oracle.violates("%s can't rejoin store %s without a person: %v", d.center, d.name, err) })
+	}
+	return err
+}
+
 // Inspect makes those checks of the driver postgres that servers interpret.
 func (d *driver) Inspect(_ context.Context, task fence.Task) (e fence.Evidence) {
 	add := func(name string, light fence.Light) {
@@ -236,6 +245,7 @@ func (d *driver) Inspect(_ context.Context, task fence.Task) (e fence.Evidence) 
 			return
 		}
 
+		d.noteReturn()
 		add(fence.CheckServer, fence.Green)
 		add(fence.CheckRole, d.role(task))
 		add(fence.CheckReplication, d.replication(task))

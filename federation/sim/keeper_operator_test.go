@@ -56,6 +56,9 @@ func (k *keepers) declare(ctx context.Context) {
 			}},
 		}})
 	}
+	if k.shape == keptUnit {
+		objects = append(objects, keptUsers())
+	}
 
 	for _, object := range objects {
 		if result, ok := k.create(ctx, object); ok && !result.OK {

@@ -31,6 +31,7 @@ const (
 // Some rows of the closing table.
 const (
 	acknowledgedWrites = "keepers: writes acknowledged"
+	acceptedLosses     = "keepers: losses that a person accepted"
 	failovers          = "keepers: failovers"
 	resumed            = "keepers: faults in which writes resumed"
 	wentOn             = "keepers: faults that paused no writes"
@@ -48,6 +49,9 @@ type account struct {
 	// failovers counts those that have moved the primary since the store was last armed. last is the newest one.
 	failovers int
 	last      *switchover.Switchover
+	// absent lists the members that have had no role under a token above absentSince, since the newest failover began.
+	absent      []string
+	absentSince uint64
 }
 
 // suspicion says when a machine has last given a reason for a failover.
@@ -89,6 +93,13 @@ func (m *machine) missesOrder() bool {
 	return m.off[agent] > 0 || !slices.ContainsFunc(keeperServers, func(server string) bool { return !m.net.blocked(agent, server) })
 }
 
+// noteReturn records that the member is back after a failover. The servers can learn that only from an inspection.
+func (m *machine) noteReturn() {
+	if m.open && m.token > m.absentSince || m.streams() && m.under > m.absentSince {
+		m.absent = slices.DeleteFunc(m.absent, func(center string) bool { return center == m.center })
+	}
+}
+
 func (m *machine) healthy() bool { return time.Since(m.troubled) > findingsLast }
 
 func (s *store) acknowledge(h history) {
@@ -109,7 +120,7 @@ func (s *store) opens(m *machine, token uint64) {
 	switch {
 	case m.data.contains(s.acknowledged):
 	case mayLose:
-		s.oracle.counts["keepers: losses that a person accepted"]++
+		s.oracle.counts[acceptedLosses]++
 		s.acknowledged = nil
 	default:
 		s.oracle.violates("store %s loses acknowledged writes: they reach %s, and %s opens at %s",
@@ -133,7 +144,10 @@ func (s *store) checkProgress() {
 func (k *keepers) decided(state switchover.State, command *intentpb.Command) {
 	for _, s := range k.all {
 		if act := command.GetAct(); act.GetKind() == v1alpha1.KindStore && act.GetName() == s.name {
-			s.armed, s.failovers = act.GetAction() == v1alpha1.StoreApprove, 0
+			s.armed, s.failovers, s.absent = act.GetAction() == v1alpha1.StoreApprove, 0, nil
+		}
+		if owned := state.Stores[s.name]; owned != nil { // an edit may have removed an absent member
+			s.absent = slices.DeleteFunc(s.absent, func(center string) bool { return !slices.Contains(owned.Members, center) })
 		}
 	}
 
@@ -156,6 +170,7 @@ func (k *keepers) decided(state switchover.State, command *intentpb.Command) {
 			s := k.all[slices.Index(k.layout.stores, move.Store)]
 			if began && automatic {
 				s.failsOver(sw, move)
+				s.awaitMembers(state.Stores[s.name].Members)
 			}
 			if was != nil && was.Commit == 0 && sw.Commit != 0 && strings.HasPrefix(sw.Name, consenting) {
 				s.consent = sw.Commit
@@ -183,8 +198,19 @@ func (s *store) failsOver(sw *switchover.Switchover, move switchover.StoreMove) 
 	if s.machines[move.Primary].healthy() {
 		s.oracle.violates("%s replaces the primary in %s, which is healthy and within reach", sw.Name, move.Primary)
 	}
+	if len(s.absent) > 0 {
+		s.oracle.violates("%s runs although the members %v are not back since the last failover", sw.Name, s.absent)
+	}
 	if s.failovers++; s.failovers > mostFailovers {
 		s.oracle.violates("%s is failover number %d within an hour", sw.Name, s.failovers)
+	}
+}
+
+// awaitMembers makes the next failover wait for all members.
+func (s *store) awaitMembers(members []string) {
+	s.absent = slices.Clone(members)
+	for _, m := range s.machines {
+		s.absentSince = max(s.absentSince, m.token)
 	}
 }
 
@@ -221,12 +247,13 @@ func (k *keepers) expect(ctx context.Context, f fault, want outlook, number int)
 		k.locked(func() {
 			elapsed := time.Since(began)
 			paused := slices.ContainsFunc(k.all, func(s *store) bool { return time.Since(s.wrote) > mostPause })
+			paused = paused || want == writesContinue && k.shape == keptUnit && time.Since(k.admitted) > mostPause
 			due := want == writesContinue && elapsed >= f.For+10*time.Second || want == writesResume && elapsed >= resumesWithin
 
 			switch {
 			case k.begun != number:
 			case paused && (want == writesContinue || due):
-				k.oracle.violates("a store takes no writes %s after the only fault began: %s", elapsed, f.Kind)
+				k.oracle.violates("a store or its guards take no writes %s after the only fault began: %s", elapsed, f.Kind)
 			case !due:
 				return
 			case want == writesResume:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/process/suite"
 )
 
@@ -22,9 +23,10 @@ const (
 	trio      shape = "three members"
 	pair      shape = "a pair"
 	twoStores shape = "a unit with two stores"
+	keptUnit  shape = "a unit with isolation Keep"
 )
 
-var shapes = []shape{trio, pair, twoStores}
+var shapes = []shape{trio, pair, twoStores, keptUnit}
 
 // layout lists the stores of a shape, and the centers that have a keeper for each of them.
 type layout struct {
@@ -70,6 +72,8 @@ type keepers struct {
 	off map[string]int
 	// operators counts the calls of operator.
 	operators uint64
+	// admitted is when a guard last admitted a write.
+	admitted time.Time
 }
 
 func newKeepers(t *testing.T, s schedule, p plant) *keepers {
@@ -81,7 +85,11 @@ func newKeepers(t *testing.T, s schedule, p plant) *keepers {
 	e.keepers = k
 
 	for _, center := range k.layout.centers {
-		e.newWriter(center, nil)
+		var relays []feed.Peer
+		if s.Shape == keptUnit && slices.Contains(cellCenters, center) {
+			relays = append(relays, k.newCell(center))
+		}
+		e.newWriter(center, relays)
 	}
 	for _, name := range k.layout.stores {
 		k.all = append(k.all, k.newStore(name))
@@ -176,6 +184,30 @@ func (s *store) whole() (whole bool) {
 		whole = primary.open && !slices.ContainsFunc(declared.Spec.Members, astray)
 	})
 	return whole
+}
+
+func TestAMemberThatMissedADisasterWithALossTakesOverLater(t *testing.T) {
+	suite.Long(t)
+	at := func(seconds time.Duration) time.Duration { return keepersBegin + seconds*time.Second }
+
+	// An edit removes hz-b. It goes on copying from hz-a, until a Disaster gives up the last writes of hz-a.
+	o := simulate(t, schedule{Seed: firstSeed(t), Shape: trio, Length: 300 * time.Second, Faults: []fault{
+		{Kind: serversCut, On: "hz-a", At: at(0), For: 40 * time.Second},
+		{Kind: serversCut, On: "hz-b", At: at(0), For: 40 * time.Second},
+		{Kind: swapStandby, On: "hz-b", At: at(1), For: time.Second},
+		{Kind: forcedMove, On: "sh-a", At: at(5), For: 20 * time.Second},
+		{Kind: plannedMove, On: "hz-a", At: at(70), For: 10 * time.Second},
+		{Kind: machineDies, On: "hz-a", At: at(120), For: 20 * time.Second},
+		{Kind: swapStandby, On: "sh-a", At: at(121), For: time.Second},
+		{Kind: plannedMove, On: "hz-b", At: at(135), For: 10 * time.Second},
+	}}, plant{})
+	if len(o.violations) > 0 {
+		t.Fatalf("%v\nkept in %s", o.violations, keep(t, o))
+	}
+
+	if moves, losses := o.counts["keepers: moves begun, Planned"], o.counts[acceptedLosses]; moves != 2 || losses != 1 {
+		t.Errorf("got %d planned moves and %d accepted losses, want 2 and 1", moves, losses)
+	}
 }
 
 func TestAStoreOutlivesItsServersAndThenItsPrimary(t *testing.T) {

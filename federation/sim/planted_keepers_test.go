@@ -8,6 +8,7 @@ import (
 
 	"pentad.dev/pentad/federation/internal/controllers/failover"
 	evidence "pentad.dev/pentad/federation/stores"
+	"pentad.dev/pentad/unitization/guard"
 	"pentad.dev/pentad/unitization/keeper"
 	"pentad.dev/pentad/unitization/switchover"
 )
@@ -34,6 +35,16 @@ func init() {
 	add("stores 63", "a failed primary reports its fence", trio, keeper.Plant, "staysInFence", always(ofPrimary(crashLoop)))
 	add("stores failover", "the region doesn't count", trio, failover.Plant, "ignoresRegions", always(ofPrimary(machineDies)))
 	add("stores failover", "a fourth failover runs within an hour", trio, failover.Plant, "ignoresLimit", always(ofPrimary(machineDies)))
+	add("stores failover", "a failover doesn't wait until the store is whole", trio, failover.Plant, "ignoresAbsent", always(
+		fault{Kind: machineDies, On: "hz-a", For: 30 * time.Second},
+		fault{Kind: linkCut, On: "hz-a", To: "hz-b", At: 25 * time.Second, For: time.Minute},
+		fault{Kind: machineDies, On: "hz-b", At: 50 * time.Second, For: 35 * time.Second}))
 	add("stores failover", "a unit's stores fail over one by one", twoStores, failover.Plant, "ignoresSiblings",
 		always(ofPrimary(machineDies)))
+
+	plants = append(plants, plant{
+		rule: "stores Keep", name: "a guard with isolation Keep stops", soon: true, shape: keptUnit, length: 10 * time.Minute,
+		guard:  func(c *guard.Config) { unlessKept(c.Plant, "brokenKeepStops") },
+		faults: episodes(always(ofPrimary(serversDown))),
+	})
 }

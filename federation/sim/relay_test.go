@@ -17,6 +17,12 @@ import (
 
 func relayOf(center string) string { return "relay." + center }
 
+// relayPeer returns a center's relay, as its agent dials it.
+func (e *estate) relayPeer(center string) feed.Peer {
+	id := e.issue(e.authority, identity.RoleAgent, clusterOf(center))
+	return feed.Peer{Name: relayOf(center), Address: relayOf(center) + ":1", TLS: id.Client(identity.RoleRelay)}
+}
+
 // newRelay adds a relay, with only its copies of feeds.
 func (e *estate) newRelay(center string) *program {
 	id := e.issue(e.authority, identity.RoleRelay, clusterOf(center)+"/one")
@@ -44,7 +50,7 @@ func (e *estate) newRelay(center string) *program {
 		return func(ctx context.Context) error {
 			group, ctx := errgroup.WithContext(ctx)
 			group.Go(func() error { return held.Run(ctx) })
-			if e.units {
+			if e.units || e.keepers != nil {
 				group.Go(func() error { return hop.tell(ctx) })
 				group.Go(func() error { return hop.client.Run(ctx) })
 			}

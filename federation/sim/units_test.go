@@ -160,17 +160,7 @@ func (e *estate) newGuards(center string) {
 	e.addProgram(host, regions[center], func(p *endpoint, _ string) (func(context.Context) error, error) {
 		guards := map[string]*guard.Guard{}
 		for _, unit := range []string{"rz01", "rz02"} {
-			cell := unit + "." + center
-			id := e.issue(e.authority, identity.RoleWorkload, "cell/"+cell)
-			config := guard.Config{
-				Cells: []string{cell}, Service: "orders", Name: cell, Cluster: clusterOf(center), Center: center, Clock: e.clockOf(),
-				Relays: []stream.Peer{{Name: "relay", Address: relayOf(center) + ":1", TLS: id.Client(identity.RoleRelay)}},
-				Drain:  time.Millisecond, Dial: p.dial, Log: e.log,
-			}
-			if e.plant.guard != nil {
-				e.plant.guard(&config)
-			}
-			g, err := guard.New(config)
+			g, err := e.newGuard(unit, center, p)
 			if err != nil {
 				return nil, err
 			}
@@ -192,6 +182,21 @@ func (e *estate) newGuards(center string) {
 			return group.Wait()
 		}, nil
 	})
+}
+
+// newGuard returns the guard of a unit's cell in a center.
+func (e *estate) newGuard(unit, center string, p *endpoint) (*guard.Guard, error) {
+	cell := unit + "." + center
+	id := e.issue(e.authority, identity.RoleWorkload, "cell/"+cell)
+	config := guard.Config{
+		Cells: []string{cell}, Service: "orders", Name: cell, Cluster: clusterOf(center), Center: center, Clock: e.clockOf(),
+		Relays: []stream.Peer{{Name: "relay", Address: relayOf(center) + ":1", TLS: id.Client(identity.RoleRelay)}},
+		Drain:  time.Millisecond, Dial: p.dial, Log: e.log,
+	}
+	if e.plant.guard != nil {
+		e.plant.guard(&config)
+	}
+	return guard.New(config)
 }
 
 func (e *estate) newStoreClient(center string, p *endpoint) (*ledger.Client, error) {

@@ -27,6 +27,8 @@ const (
 	brokenStreamStart
 	// brokenAnyCell treats every active cell as its own (rule 8).
 	brokenAnyCell
+	// brokenKeepStops refuses writes without a permit although the isolation is Keep.
+	brokenKeepStops
 )
 
 func (b breakage) has(rule breakage) bool { return planted.Enabled && b&rule != 0 }

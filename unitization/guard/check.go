@@ -138,7 +138,8 @@ func (g *Guard) admit(d *Decision, s *state) {
 		}
 	}
 	left := g.left(sp, g.cfg.Clock.Now())
-	if left <= 0 && !m.keep && !g.cfg.broken.has(brokenForever) {
+	keep := m.keep && !g.cfg.broken.has(brokenKeepStops)
+	if left <= 0 && !keep && !g.cfg.broken.has(brokenForever) {
 		g.release(c, shard)
 		g.refuse(d, s, sp)
 		return

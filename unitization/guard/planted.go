@@ -18,6 +18,7 @@ func (c *Config) Plant(rule string) {
 		"brokenUndeclaredReads":   brokenUndeclaredReads,
 		"brokenStreamStart":       brokenStreamStart,
 		"brokenAnyCell":           brokenAnyCell,
+		"brokenKeepStops":         brokenKeepStops,
 	}[rule]
 	if !ok {
 		panic(fmt.Sprintf("guard: no rule %q", rule))

@@ -10,6 +10,8 @@ var (
 	movesDegraded planted.Fault
 	// ignoresRegions doesn't prefer a target in the primary's region.
 	ignoresRegions planted.Fault
+	// ignoresAbsent runs the next failover before all members are back.
+	ignoresAbsent planted.Fault
 	// ignoresLimit runs a fourth failover within an hour.
 	ignoresLimit planted.Fault
 	// ignoresSiblings gives each failed store of a unit its own Switchover.

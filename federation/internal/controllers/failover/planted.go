@@ -15,6 +15,7 @@ func Plant(rule string) (undo func()) {
 		"staysArmed":      &staysArmed,
 		"movesDegraded":   &movesDegraded,
 		"ignoresRegions":  &ignoresRegions,
+		"ignoresAbsent":   &ignoresAbsent,
 		"ignoresLimit":    &ignoresLimit,
 		"ignoresSiblings": &ignoresSiblings,
 	}[rule]

@@ -143,7 +143,7 @@ func needsPerson(v contract.View, s *v1alpha1.Store, move switchover.StoreMove, 
 		return "the store is Asynchronous: make it Synchronous, or set spec.failover.acceptDataLoss"
 	case owned.Synchronous && (!owned.Guaranteed() || owned.Token == 0) && !movesDegraded.Active():
 		return "the store is degraded until its standbys have caught up"
-	case f.AwaitsMembers:
+	case f.AwaitsMembers && !ignoresAbsent.Active():
 		return "not all members are back since the last failover: repair them, or run " + armCommand(s)
 	case len(f.Recent) >= mostPerHour && now.Sub(f.Recent[0].Time) < time.Hour && !ignoresLimit.Active():
 		return "it has failed over three times within an hour: remove the cause, and run " + armCommand(s)
