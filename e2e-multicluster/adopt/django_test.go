@@ -91,7 +91,7 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 	l.kill("e2")
 	users.judge("the database's machine dies", from, true)
 	l.revive("e2")
-	moveHome(l, "shop")
+	makeWhole(l)
 
 	users.stop()
 	l.do("pentad setup remove --yes; for m in e2 e1 w1 w2 n1; do ssh $m pentad setup remove --yes; done")

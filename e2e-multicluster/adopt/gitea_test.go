@@ -144,13 +144,10 @@ func TestGiteaIsMovedTenTimesAndGivenBack(t *testing.T) {
 	users.expectWrites(storedByGitea(l))
 }
 
-// moveHome waits until a database is whole again, and moves its primary back to east.
-func moveHome(l *lab, database string) {
+// makeWhole does what the tutorial asks for after a fault.
+func makeWhole(l *lab) {
 	l.t.Helper()
-	l.do("pentad setup apply", "Protected.")
-	l.do(`eval "$(pentad store move ` + database + ` --to east | sed -n 's/^To begin it, run: //p')"`)
-	l.until("pentad store list | grep 'east *Open'")
-	l.do("pentad setup apply", "Protected.")
+	l.do("pentad recovery failback leave-east --yes; pentad setup apply --yes", "Protected.")
 }
 
 func TestGiteaOutlivesAMachineARegionAndTheServers(t *testing.T) {
@@ -160,13 +157,15 @@ func TestGiteaOutlivesAMachineARegionAndTheServers(t *testing.T) {
 	l.kill("e2")
 	users.judge("the database's machine dies", from, true)
 	l.revive("e2")
-	moveHome(l, "gitea")
+	makeWhole(l)
+	l.do("ssh e1 pgrep -x gitea")
+	users.awaitService()
 
 	from = time.Now()
 	l.kill("e1", "e2")
 	users.judge("the region dies", from, true)
 	l.revive("e1", "e2")
-	l.do("pentad recovery failback leave-east --yes; pentad setup apply --yes", "Protected.")
+	makeWhole(l)
 
 	users.awaitService()
 	from = time.Now()

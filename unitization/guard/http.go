@@ -42,7 +42,7 @@ func (g *Guard) checkRequests(next http.Handler) http.Handler {
 		g.tell(&d, r.Method+" "+r.URL.Path)
 		if refusal := d.Refusal(); refusal != nil {
 			shed.IgnoreLatency(r.Context())
-			refusal.serve(w, r)
+			refusal.serve(w, r, g.cfg.Ready != nil)
 			return
 		}
 		defer d.Release()

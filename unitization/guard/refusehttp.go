@@ -13,10 +13,14 @@ import (
 	"pentad.dev/pentad/internal/foundation/errorpage"
 )
 
-// serve answers a refused request in the form that its caller understands: a status of gRPC, a page for a browser, or JSON.
-func (r *Refusal) serve(w http.ResponseWriter, request *http.Request) {
+// serve answers a refused request in the form that its caller understands: a status of gRPC, a page for a browser, or JSON. foreign
+// says that the guard stands before an unmodified program, whose callers may take 409 for one of the program's own answers.
+func (r *Refusal) serve(w http.ResponseWriter, request *http.Request, foreign bool) {
 	h := w.Header()
 	code, body := r.HTTP(h)
+	if foreign && r.Reason == NoPermit {
+		code = http.StatusServiceUnavailable
+	}
 
 	kind := request.Header.Get("Content-Type")
 	switch {

@@ -128,13 +128,20 @@ func (r *run) measure(ended, newSign bool) {
 	}
 	r.noteEarlierDisasters(&rpo)
 	f.RPO = rpo.figure(r.Objectives.RPO, shift.Shorten("the longest time span of the writes that a store has lost"+r.beyondRPO()))
+
+	awaited, programs := r.awaitedPrograms(), ""
+	if awaited {
+		r.addPrograms(&rto)
+		programs = ", with the start of the programs"
+	}
 	switch {
 	case !r.disaster():
-		f.RTO = rto.figure(r.Objectives.RTO, "the longest time that a store or shards took no writes")
-	case wasOpen && !newSign && (f.EntriesMovedAt != nil || !r.awaitsEntries()): // the figure is final
+		f.RTO = rto.figure(r.Objectives.RTO, "the longest time that a store or shards took no writes"+programs)
+	case wasOpen && !newSign && (ended || !awaited) && (f.EntriesMovedAt != nil || !r.awaitsEntries()): // the figure is final
 	default:
 		r.addOutage(&rto)
-		f.RTO = rto.figure(r.Objectives.RTO, "from the last sign of life until all shards were open and all Entries had moved"+r.uncountedNameServers())
+		f.RTO = rto.figure(r.Objectives.RTO, "from the last sign of life until all shards were open and all Entries had moved"+
+			programs+r.uncountedNameServers())
 	}
 }
 

@@ -145,3 +145,19 @@ func TestTheRTOIsUnknownWhileCallersMayPauseBeforeTheyReconnect(t *testing.T) {
 		t.Errorf("got %s: %s; want Unknown: %s", judged(got), got.Message, want)
 	}
 }
+
+func TestTheRTOIncludesTheStartOfPrograms(t *testing.T) {
+	for spec, want := range map[*v1alpha1.RecoverySpec]string{&planned: "Met 20s", &disaster: "Met 1m20s"} {
+		w := measuredWorld(t, *spec, v1alpha1.MeasuredStore{WithoutWrites: seconds(4), Lost: &v1alpha1.LostWrites{}})
+		w.notServing = "gitea is starting"
+		if got := judged(w.settle("run").Figures.RTO); got != "Unknown" {
+			t.Errorf("%s, while the program starts: got %s, want Unknown", spec.Mode, got)
+		}
+
+		w.notServing = ""
+		w.lead("run", noon.Add(20*time.Second))
+		if got := judged(w.settle("run").Figures.RTO); got != want {
+			t.Errorf("%s: got %s, want %s", spec.Mode, got, want)
+		}
+	}
+}

@@ -159,27 +159,6 @@ func (r *round) conclude() {
 	}
 }
 
-// programsStartWithin is how long a run waits for programs before it asks for a person.
-const programsStartWithin = 2 * time.Minute
-
-// awaitPrograms returns what a run whose steps have ended still waits for, or an empty string. A program under pentad run starts only after
-// its move. No step waits for it, because one that fails must not keep the later steps from the other programs.
-func (r *round) awaitPrograms() string {
-	for _, s := range r.Steps {
-		if s.Phase != v1alpha1.StepDone || r.seen.NotServing == nil {
-			continue
-		}
-		if problem := r.seen.NotServing(s.Plan); problem != "" {
-			if r.seen.Now.Sub(s.EndedAt.Time) >= programsStartWithin {
-				r.held = fmt.Sprintf("everything has moved, but %s. Repair it by its log, or run `pentad recovery abort %s` and move back",
-					problem, r.name)
-			}
-			return "everything has moved, but " + problem
-		}
-	}
-	return ""
-}
-
 // end ends the run, and with it the steps that still run.
 func (r *run) end(phase v1alpha1.RecoveryPhase, message string, at time.Time) {
 	r.Phase, r.Message, r.EndedAt = phase, shift.Shorten(message), stamp(at)

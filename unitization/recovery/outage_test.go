@@ -44,6 +44,7 @@ func TestAHeartbeatOnItsWayDoesNotHideTheOutage(t *testing.T) {
 		w.settle("run")
 		o := w.get("run")
 		o.Status.Phase, o.Status.Figures = v1alpha1.RecoveryRunning, v1alpha1.RecoveryFigures{}
+		o.Status.Steps[0].EndedAt = stamp(noon.Add(time.Minute))
 		next, _ := Next(w.Estate, o, Seen{Now: noon.Add(time.Minute), LastContact: func([]string) time.Time { return noon.Add(arrives) }})
 		if got := next.Figures.RTO; judged(got) != want {
 			t.Errorf("with a contact %s after the approval: got %+v, want %s", arrives, got, want)

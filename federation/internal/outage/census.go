@@ -8,6 +8,7 @@ import (
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 	"pentad.dev/pentad/federation/survey"
@@ -23,6 +24,8 @@ type Presence struct {
 	Clusters []string
 	// Cells has the clusters of each cell instead, if the service has units.
 	Cells map[string][]string
+	// Programs says for each cell whether these instances really serve.
+	Programs map[string]targets.Programs
 	// BehindGateways has the clusters whose network gateways carry a port of the service.
 	BehindGateways []string
 	// Unserved says which callers a policy leads to no ready instance.
@@ -120,9 +123,10 @@ func (c *Census) read(feeds *feed.Set, names []string, declared v1alpha1.Lookup)
 		p := Presence{Vacant: !slices.ContainsFunc(s.Clusters, func(c catalog.ClusterEndpoints) bool { return c.Expired || len(c.Slices) > 0 })}
 		switch {
 		case s.Units != nil:
-			p.Cells = map[string][]string{}
+			p.Cells, p.Programs = map[string][]string{}, map[string]targets.Programs{}
 			for _, cell := range s.Units.Cells {
 				p.Cells[cell.Name] = readyIn(s, cell.Clusters, nil, anywhere)
+				p.Programs[cell.Name] = targets.ProgramsOf(survey.InCell(s, cell))
 			}
 		case s.Policy != nil && len(s.Policy.Failover) > 0:
 			p.Clusters, p.Unserved = readyIn(s, s.Clusters, s.Policy.Failover, callers), survey.Unserved(s, callers)

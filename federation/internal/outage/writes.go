@@ -7,6 +7,7 @@ import (
 
 	"pentad.dev/pentad/crds/answers"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/load"
 	"pentad.dev/pentad/federation/stores"
 )
@@ -261,6 +262,22 @@ func (f *finder) ofCells(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 		return o
 	case len(silent) > 0:
 		return f.silent(silent)
+	}
+	return f.ofPrograms(u, r)
+}
+
+// ofPrograms returns an outage if the instances of some service are ready, but only hold requests.
+func (f *finder) ofPrograms(u *v1alpha1.Unitization, r v1alpha1.OwnedRange) *answers.Outage {
+	for _, service := range u.Spec.Services {
+		var all targets.Programs
+		for _, cell := range r.Cells {
+			all = all.With(f.Services[service.Name].Programs[cell])
+		}
+
+		if problem, unknown := all.Problem(service.Name); problem != "" {
+			message, remedy, _ := strings.Cut(problem, ": ")
+			return &answers.Outage{Reason: answers.OutageNoInstance, Unknown: unknown, Message: message, Remedy: remedy}
+		}
 	}
 	return nil
 }

@@ -64,9 +64,7 @@ type instances struct {
 	ports []string
 	// unusedStore is the value of v1alpha1.LabelUnusedStore at any instance.
 	unusedStore string
-	// notServing is the value of v1alpha1.LabelNotServing at any instance. serving says that a ready one lacks that label.
-	notServing string
-	serving    bool
+	programs    Programs
 }
 
 // count fills c.cells. listening is false while the server has just started: a cluster that it doesn't hear yet is then no outage.
@@ -107,8 +105,7 @@ func instancesOf(s *catalog.Service) (most instances) {
 	for _, port := range s.Ports {
 		n := instancesAt(s, port.GetName())
 		most.listed, most.ready, most.silent = max(most.listed, n.listed), max(most.ready, n.ready), max(most.silent, n.silent)
-		most.unusedStore, most.notServing = cmp.Or(most.unusedStore, n.unusedStore), cmp.Or(most.notServing, n.notServing)
-		most.serving = most.serving || n.serving
+		most.unusedStore, most.programs = cmp.Or(most.unusedStore, n.unusedStore), most.programs.With(n.programs)
 		if n.ready > 0 {
 			most.ports = append(most.ports, port.GetName())
 		}
@@ -129,11 +126,10 @@ func instancesAt(s *catalog.Service, port string) (n instances) {
 					n.silent++
 				case e.State == modelpb.EndpointState_ENDPOINT_STATE_READY:
 					n.ready++
-					n.serving = n.serving || labels[v1alpha1.LabelNotServing] == ""
 				}
 				n.listed++
 				n.unusedStore = cmp.Or(n.unusedStore, labels[v1alpha1.LabelUnusedStore])
-				n.notServing = cmp.Or(n.notServing, labels[v1alpha1.LabelNotServing])
+				n.programs = n.programs.With(programOf(cluster.Name, labels, !tier.Silent && e.State == modelpb.EndpointState_ENDPOINT_STATE_READY))
 			}
 		}
 	}
@@ -196,24 +192,6 @@ func (c Cells) Unserved(plan []v1alpha1.PlannedMove) (all []Target) {
 		}
 	}
 	return all
-}
-
-// NotServing describes a service whose program should run after a move, and doesn't serve in any of the new cells. It returns an empty
-// string if there is none.
-func (c Cells) NotServing(plan []v1alpha1.PlannedMove) string {
-	for _, m := range plan {
-		for _, service := range c.bound[m.Unitization] {
-			if slices.ContainsFunc(m.ToCells, func(name string) bool { return c.cells[Target{name, service}].serving }) {
-				continue
-			}
-			for _, name := range m.ToCells {
-				if state := c.cells[Target{name, service}].notServing; state != "" {
-					return fmt.Sprintf("the program of service %s doesn't serve in cell %s yet (%s)", service, name, state)
-				}
-			}
-		}
-	}
-	return ""
 }
 
 // Obstacle returns why a move that no operator watches must wait, or an empty string.

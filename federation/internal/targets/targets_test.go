@@ -196,11 +196,12 @@ func TestATargetWithoutARunningGuardIsNotGreen(t *testing.T) {
 	}
 }
 
-func TestAProgramServesOnlyIfAReadyInstanceRunsIt(t *testing.T) {
-	for instances, want := range map[string]bool{"s": true, "su": true, "sr": false, "r": false, "u": false, "": false} {
+func TestAProgramServesOnlyIfAReadyInstanceRunsItWithItsStore(t *testing.T) {
+	const starting, unused = "orders is not serving in cluster b (starting)", "never connected to the local address of store db in cluster b"
+	for instances, want := range map[string]string{"s": starting, "su": starting, "sn": unused, "sr": "", "nr": "", "r": "", "u": "", "": ""} {
 		got := look(Cells{}, 1, orders(t, "r", instances)).NotServing(move(10, "u.a", "u.b"))
-		if strings.Contains(got, "orders doesn't serve in cell u.b yet (starting)") != want {
-			t.Errorf("instances %q: got %q, want a complaint: %t", instances, got, want)
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("instances %q: got %q, want %q", instances, got, want)
 		}
 	}
 }

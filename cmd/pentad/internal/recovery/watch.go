@@ -137,6 +137,9 @@ func (p *runProgress) show(r *v1alpha1.Recovery, now time.Time) bool {
 		}
 		p.shown[s.Name] = text
 	}
+	if ended > 0 && ended == len(r.Status.Steps) && r.Status.Phase == v1alpha1.RecoveryRunning {
+		p.showPrograms(r, now)
+	}
 	if text := fmt.Sprintf("%s, %d of %d steps have ended", r.Status.Phase, ended, len(r.Status.Steps)); p.terminal {
 		p.erase()
 		fmt.Fprintf(p.out, "%s  %s", now.UTC().Format(runClock), text)
@@ -164,5 +167,22 @@ func (p *runProgress) line(at time.Time, text string) {
 func (p *runProgress) erase() {
 	if p.terminal {
 		fmt.Fprint(p.out, "\r\x1b[K")
+	}
+}
+
+// programsPatience is how long programs may start before their run's advice is shown.
+const programsPatience = 15 * time.Second
+
+// showPrograms prints what a run waits for after its last step.
+func (p *runProgress) showPrograms(r *v1alpha1.Recovery, now time.Time) {
+	text := r.Status.Message
+	if last := r.Status.Steps[len(r.Status.Steps)-1]; now.Sub(last.EndedAt.Time).Abs() < programsPatience {
+		text = "everything has moved; waiting for the programs to start"
+	}
+
+	const noStep = ""
+	if p.shown[noStep] != text {
+		p.line(now, text)
+		p.shown[noStep], p.printed = text, now
 	}
 }

@@ -110,8 +110,7 @@ func (e *estate) areHome(ctx context.Context) error {
 		}
 		if origin := e.layout.Databases[name].Primary; store.Status.Primary != store.Spec.Primary {
 			return process.Usagef("%w: the primary of %s is in %s, and only %s has its own unit: move it back first, with "+
-				"`pentad recovery start %s --mode Planned` or `pentad store move %[2]s --to %[6]s`",
-				errHopeless, name, store.Status.Primary, origin, setup.PlanName(store.Status.Primary), store.Spec.Primary)
+				"`pentad recovery failback %s`", errHopeless, name, store.Status.Primary, origin, setup.PlanName(store.Spec.Primary))
 		}
 	}
 	return nil
