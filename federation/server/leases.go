@@ -45,7 +45,8 @@ func (l *leases) Call(ctx context.Context, r *leasepb.Request) (*leasepb.Respons
 
 	log := l.core.replica
 	if level := log.Machine.Level(); level < joblease.Level {
-		return nil, status.Errorf(codes.FailedPrecondition, "jobs need level %d, and the estate is at %d: finish its upgrade", joblease.Level, level)
+		return nil, status.Errorf(codes.FailedPrecondition, "jobs need level %d, and the estate is at %d: finish its upgrade",
+			joblease.Level, level)
 	}
 	if r.GetAction() == leasepb.Action_ACTION_READ {
 		lease, active := log.Machine.Lease(r.GetCell(), r.GetJob())

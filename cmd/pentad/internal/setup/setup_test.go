@@ -59,7 +59,9 @@ func TestFlagsAndQuestionsGiveTheSameFile(t *testing.T) {
 	}
 
 	// An empty line takes the usual answer. Where there is none, the question comes again.
-	typed := []string{"\ufeffexample.com", "", home, standby, arbiter, "gitea", "", "", "3000", "", "", "repositories; uploads: large", "", "", ""}
+	typed := []string{
+		"\ufeffexample.com", "", home, standby, arbiter, "gitea", "", "", "3000", "", "", "repositories; uploads: large", "", "", "",
+	}
 	out := mustExecute(t, strings.Join(typed, "\r\n")+"\r\n", "init", "--file", "asked.yaml")
 	clitest.Demand(t, out, "[e1 w1]", "[gitea.service]", "[gitea.example.com]", "[e2]", "Now run `pentad setup`")
 

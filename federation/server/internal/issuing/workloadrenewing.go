@@ -43,7 +43,8 @@ func (s *workloadRenewing) Renew(ctx context.Context, r *identitypb.WorkloadRene
 		return nil, status.Error(codes.Unauthenticated, err.Error())
 	}
 	if !s.limit.Allow() {
-		return nil, status.Errorf(codes.ResourceExhausted, "server %s renews at most %d workloads a second: try again", s.Name, workloadsPerSecond)
+		return nil, status.Errorf(codes.ResourceExhausted, "server %s renews at most %d workloads a second: try again",
+			s.Name, workloadsPerSecond)
 	}
 
 	id, answer, err := s.renew(ctx, r)
@@ -51,7 +52,9 @@ func (s *workloadRenewing) Renew(ctx context.Context, r *identitypb.WorkloadRene
 	return answer, issueStatus(err)
 }
 
-func (s *workloadRenewing) renew(ctx context.Context, r *identitypb.WorkloadRenewRequest) (identity.ID, *identitypb.CertificateResponse, error) {
+func (s *workloadRenewing) renew(
+	ctx context.Context, r *identitypb.WorkloadRenewRequest,
+) (identity.ID, *identitypb.CertificateResponse, error) {
 	authority, err := s.Signing.Authority()
 	if err != nil {
 		return identity.ID{}, nil, err
