@@ -74,7 +74,9 @@ type Pod struct {
 
 // Validate returns an error for each wrong field.
 func (c *Config) Validate() error {
-	errs := []error{process.Required("dataDir", c.DataDir), c.Guard.validate(c.Listen, c.Run != nil), c.Shed.validate(), c.Run.validate(c.Guard)}
+	errs := []error{
+		process.Required("dataDir", c.DataDir), c.Guard.validate(c.Listen, c.Run != nil), c.Shed.validate(), c.Run.validate(c.Guard),
+	}
 	if c.Run == nil || c.Listen.Socket != "" {
 		errs = append(errs, process.SocketPath("listen.socket", c.Listen.Socket))
 	}

@@ -59,7 +59,8 @@ type unit struct {
 	owned    *permitpb.Range
 	sessions map[*holderSession]bool
 	lease    *leasepb.Lease
-	// noServers makes all calls about leases fail, and permits end. storeless takes the Store from the unit, and stops gives it isolation Stop.
+	// noServers makes all calls about leases fail, and permits end. storeless takes the Store from the unit, and stops
+	// gives it isolation Stop.
 	noServers, storeless, stops bool
 }
 

@@ -86,8 +86,9 @@ no-failover() { step "faults that must cause no failover, with real databases" m
 store-drills() { step "the drills with real databases, the short form" make drill-stores SHORT=1 PART=switchovers; }
 failover-drills() { step "the drills of automatic failover" make drill-stores SHORT=1 PART=failover; }
 
-adopt() { step "pentad setup with Gitea and Django, there and back" make e2e-adopt RUN='Moved|BadSetups|Django'; }
+adopt() { step "pentad setup with Gitea and Django, there and back" make e2e-adopt RUN='Moved|Django'; }
 adopt-faults() { step "a protected Gitea and a single job, with faults" make e2e-adopt RUN='Outlives|SingleJob'; }
+adopt-mistakes() { step "mistakes in a setup" make e2e-adopt RUN='BadSetups|WrongAddress'; }
 
 releases='^Test(Releases|Moves)' applications='^Test(ApplicationsInACluster|Division|Workloads|TheLargestApplication)'
 members='^Test(MemberChart|MemberManifest|AnIdentity)'

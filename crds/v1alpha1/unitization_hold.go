@@ -39,7 +39,8 @@ func validateHold(path *field.Path, spec *UnitizationSpec) field.ErrorList {
 		return field.ErrorList{field.Forbidden(path, "needs spec.guard: true, because guards hold the requests")}
 	}
 	if timeout := spec.HoldTimeout(); timeout < minHoldTimeout || timeout > maxHoldTimeout {
-		return field.ErrorList{field.Invalid(path.Child("timeout"), timeout.String(), fmt.Sprintf("must be %s to %s", minHoldTimeout, maxHoldTimeout))}
+		return field.ErrorList{field.Invalid(path.Child("timeout"), timeout.String(),
+			fmt.Sprintf("must be %s to %s", minHoldTimeout, maxHoldTimeout))}
 	}
 	return nil
 }

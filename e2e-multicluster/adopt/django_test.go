@@ -78,7 +78,8 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 		"east": administrator(newBrowser(l, "shop.example.com", "e1", "w1"), "east"),
 		"west": administrator(newBrowser(l, "shop.example.com", "w1", "e1"), "west"),
 	})
-	l.do("for seconds in 1 3 6; do timeout --signal KILL $seconds pentad setup apply --yes || true; done; pentad setup apply --yes", "Protected.")
+	l.do("for seconds in 1 3 6; do timeout --signal KILL $seconds pentad setup apply --yes || true; done; pentad setup apply --yes",
+		"Protected.")
 	users.awaitService()
 
 	from := time.Now()

@@ -43,7 +43,8 @@ func protectedGitea(t *testing.T) (*lab, *crowd) {
 	l := newLab(t)
 	installGitea(l)
 	token := strings.TrimSpace(l.do("ssh e1 cat token"))
-	l.do(`curl -fs -o /dev/null -H "Authorization: token ` + token + `" -d name=notes -d auto_init=true http://10.1.0.5:3000/api/v1/user/repos`)
+	l.do(`curl -fs -o /dev/null -H "Authorization: token ` + token + `" -d name=notes -d auto_init=true \
+		http://10.1.0.5:3000/api/v1/user/repos`)
 
 	start := time.Now()
 	l.follow("Describe it", "Install it")
@@ -118,7 +119,9 @@ func TestGiteaIsMovedTenTimesAndGivenBack(t *testing.T) {
 		l.do(fmt.Sprintf("ssh %s pentad setup install %[1]s.tar", machine), "Nothing to change")
 	}
 	l.do("pentad setup apply", "Protected.")
-	users.judge("a second setup", from, false)
+	l.do(`ssh e2 "echo 'work_mem = 5MB' >>\$(echo /etc/postgresql/*/main/postgresql.conf); systemctl reload postgresql"`)
+	l.until(`ssh e2 "cd /; runuser -u postgres -- psql -c 'SHOW work_mem'" | grep 5MB`)
+	users.judge("a second setup, and a reload", from, false)
 
 	from = time.Now()
 	l.follow("Move it")
@@ -182,7 +185,8 @@ func TestBadSetupsAreRefusedBeforeTheDatabaseIsTouched(t *testing.T) {
 	l.follow("Describe it")
 	l.do("for m in e1 e2 w2; do scp pentad-setup/bundles/$m.tar $m:; done; scp pentad-setup/bundles/w1.tar e2:")
 
-	const state = `ssh e2 'cat /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/postgresql.auto.conf | md5sum; ls /etc /etc/systemd/system
+	const state = `ssh e2 'cat /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/postgresql.auto.conf | md5sum
+		ls /etc /etc/systemd/system
 		head -n 1 /var/lib/postgresql/*/main/postmaster.pid'`
 	before, err := l.try(state)
 	must(t, err)
@@ -279,4 +283,16 @@ func TestASingleJobNeverOverlaps(t *testing.T) {
 	}
 	l.do("pentad job list", "w1")
 	t.Logf("RESULT the job's runs: %v", seen)
+}
+
+func TestAWrongAddressAtTheStandbyIsNeverGreen(t *testing.T) {
+	l, _ := protectedGitea(t)
+	l.do(`ssh w1 "sed -i 's/127.0.0.1:15432/10.1.0.6:5432/' /etc/gitea/app.ini"`)
+
+	const complaint = "has never connected to the local address of store gitea"
+	l.refuses("pentad recovery start leave-east --mode Planned --yes", "is Held", "the program of service gitea")
+	l.until("(pentad status || true) | tr -s ' \\n' ' ' | grep -e '" + complaint + "' -e 'is not serving in cluster w1'")
+
+	l.do(`ssh w1 "sed -i 's/10.1.0.6:5432/127.0.0.1:15432/' /etc/gitea/app.ini; systemctl restart gitea"`)
+	l.until("pentad recovery list | grep 'leave-east-1.*Done'")
 }

@@ -28,7 +28,9 @@ var roundTrip = flag.Duration("round-trip", 30*time.Millisecond, "the round trip
 const patience = 6 * time.Minute
 
 // pageAddresses has the address by which the tutorial and the scripts know each machine. The first letter says its region.
-var pageAddresses = map[string]string{"e1": "10.1.0.5", "e2": "10.1.0.6", "e3": "10.1.0.7", "w1": "10.2.0.5", "w2": "10.2.0.6", "n1": "10.3.0.5"}
+var pageAddresses = map[string]string{
+	"e1": "10.1.0.5", "e2": "10.1.0.6", "e3": "10.1.0.7", "w1": "10.2.0.5", "w2": "10.2.0.6", "n1": "10.3.0.5",
+}
 
 // lab is the machines, and the operator's computer.
 type lab struct {

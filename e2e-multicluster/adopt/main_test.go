@@ -14,7 +14,9 @@ import (
 )
 
 // programs has the variables that name the programs which each machine gets, by their paths there.
-var programs = map[string]string{"usr/bin/pentad": "PENTAD_BINARY", "usr/local/bin/envoy": "PENTAD_ENVOY", "usr/local/bin/gitea": "PENTAD_GITEA"}
+var programs = map[string]string{
+	"usr/bin/pentad": "PENTAD_BINARY", "usr/local/bin/envoy": "PENTAD_ENVOY", "usr/local/bin/gitea": "PENTAD_GITEA",
+}
 
 func TestMain(m *testing.M) {
 	missing := errors.Join(suite.Command("ip", "iproute2"), suite.Command("systemctl", "systemd"), suite.Command("git", "git"))

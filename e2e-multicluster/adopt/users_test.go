@@ -109,7 +109,8 @@ func (c *crowd) judge(what string, from time.Time, allowFailures bool) {
 			c.lab.t.Errorf("%s: %s failed at %s after %s: %.400v", what, a.user, a.end.Format("15:04:05.000"), a.end.Sub(a.start), a.err)
 		}
 	}
-	c.lab.t.Logf("RESULT %s: %d of %d actions failed; the longest pause between writes was %.1f s", what, failed, len(actions), pause.Seconds())
+	c.lab.t.Logf("RESULT %s: %d of %d actions failed; the longest pause between writes was %.1f s",
+		what, failed, len(actions), pause.Seconds())
 }
 
 // expectWrites stops the users, and checks that stored lists each acknowledged write exactly once.

@@ -37,7 +37,8 @@ const (
 	readingStream streamKind = iota
 	// writingStream ends during the freeze, which would otherwise wait for its handler without end.
 	writingStream
-	// writingEvents is an event stream that answers a GET, and that isn't declared as a read. It ends like writingStream, or with hold at once.
+	// writingEvents is an event stream that answers a GET, and that isn't declared as a read. It ends like writingStream, or
+	// with hold at once.
 	writingEvents
 	// writingSocket ends as soon as the guard would refuse a write, because the guard doesn't see its messages.
 	writingSocket

@@ -277,6 +277,14 @@ func TestAClosedConnectionEndsTheWait(t *testing.T) {
 	}
 }
 
+func TestAProgramsCallersGet503WithoutAPermit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHolding(t, users(1, nil))
+		h.drain()
+		wantRefusal(t, <-h.begin(order("hello")), http.StatusServiceUnavailable, NoPermit)
+	})
+}
+
 func TestAGuardThatStopsHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, began := newHolding(t, users(2, frozen)), time.Now()

@@ -140,7 +140,9 @@ func (g *Guard) checkCall(ctx context.Context, method string) (d Decision) {
 
 // requestOf returns shard, key and mark of a gRPC call.
 func (s *state) requestOf(ctx context.Context) *Request {
-	return &Request{metadata.ValueFromIncomingContext(ctx, HeaderShard), metadata.ValueFromIncomingContext(ctx, s.keys.Header), loadtest.Mark(ctx)}
+	return &Request{
+		metadata.ValueFromIncomingContext(ctx, HeaderShard), metadata.ValueFromIncomingContext(ctx, s.keys.Header), loadtest.Mark(ctx),
+	}
 }
 
 // AdmitMessage decides on a write of a consumer or a job. key is the sharding key in the message's data. value is what loadtest.Mark

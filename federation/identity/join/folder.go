@@ -100,7 +100,9 @@ func (f folder) store(answer *identitypb.CertificateResponse, key crypto.Signer,
 	if err != nil {
 		return fmt.Errorf("the server's answer: authorities: %w", err)
 	}
-	return f.write(identity.Contents{Cert: identity.EncodeCertificates(chain...), Key: private, CA: identity.EncodeCertificates(authorities...)})
+	return f.write(identity.Contents{
+		Cert: identity.EncodeCertificates(chain...), Key: private, CA: identity.EncodeCertificates(authorities...),
+	})
 }
 
 // write replaces the certificate and its CAs.

@@ -13,7 +13,9 @@ import (
 	"pgregory.net/rapid"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/feed"
+	"pentad.dev/pentad/federation/internal/targets"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
@@ -116,4 +118,29 @@ func TestACensusThatFollowsChangesEqualsANewOne(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnInstanceThatOnlyHoldsRequestsIsAnOutage(t *testing.T) {
+	for label, unknown := range map[string]bool{v1alpha1.LabelNotServing: false, v1alpha1.LabelUnusedStore: true} {
+		slice, err := catalog.NewSlice(&modelpb.EndpointSlice{Service: "orders", PortNames: []string{"http"}, Endpoints: []*modelpb.Endpoint{{
+			Address: "10.0.0.1", Ports: []uint32{1}, Weight: 1, State: modelpb.EndpointState_ENDPOINT_STATE_READY,
+			Details: &modelpb.EndpointDetails{Labels: map[string]string{label: "x"}},
+		}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		e := newEstate()
+		orders := e.facts.Services["orders"]
+		orders.Programs = map[string]targets.Programs{"one.a1": targets.ProgramsOf(&catalog.Service{
+			Name: "orders", Ports: []*modelpb.Port{{Name: "http", Number: 1}},
+			Clusters: []catalog.ClusterEndpoints{{Cluster: "a1", Center: "a1", Slices: []*catalog.Slice{slice}}},
+		})}
+		e.facts.Services["orders"] = orders
+
+		found := new(Watcher).Look(e.facts).List
+		if len(found) != 1 || found[0].Unknown != unknown || !strings.Contains(found[0].Message, "in cluster a1") || found[0].Remedy == "" {
+			t.Errorf("%s: got %+v, want one outage in cluster a1 with a remedy, unknown: %t", label, found, unknown)
+		}
+	}
 }

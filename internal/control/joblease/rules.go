@@ -88,7 +88,8 @@ type Facts struct {
 	Owns, Open bool
 }
 
-// Apply returns the lease after a valid request, or why the request is refused. old is nil if the job has no lease. Apply doesn't change it.
+// Apply returns the lease after a valid request, or why the request is refused. old is nil if the job has no lease.
+// Apply doesn't change it.
 func Apply(old *leasepb.Lease, r *leasepb.Request, f Facts) (*leasepb.Lease, error) {
 	next := &leasepb.Lease{Job: r.GetJob()}
 	if old != nil {

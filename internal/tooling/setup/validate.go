@@ -228,7 +228,8 @@ func (c *checker) state(field string, all []State) {
 		if strings.TrimSpace(s.Name) == "" || len(s.Name) > 200 {
 			c.wrong(field+".name", "must say in 1 to 200 bytes what the state is, as in: uploads in /var/lib/app")
 		}
-		if u, err := url.Parse(s.Hook); s.Hook != "" && (err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
+		u, err := url.Parse(s.Hook)
+		if s.Hook != "" && (err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
 			c.wrong(field+".hook", "must be an http or https URL without a password")
 		}
 		if s.TokenFile != "" && (s.Hook == "" || !path.IsAbs(s.TokenFile)) {

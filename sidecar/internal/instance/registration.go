@@ -90,7 +90,8 @@ func (i *Instance) registration(now state) registration {
 		r.State = "Unhealthy"
 	}
 	if now.phase != serving {
-		r.Labels = map[string]string{v1alpha1.LabelNotServing: map[phase]string{waiting: "waiting", starting: "starting", gone: "exited"}[now.phase]}
+		names := map[phase]string{waiting: "waiting", starting: "starting", gone: "exited"}
+		r.Labels = map[string]string{v1alpha1.LabelNotServing: names[now.phase]}
 	} else if unused := i.UnusedStore(); unused != "" {
 		r.Labels = map[string]string{v1alpha1.LabelUnusedStore: unused}
 	}

@@ -28,8 +28,8 @@ func NewRunCommand() *cobra.Command {
 		})
 
 	cmd.Use = "run [--config FILE] -- COMMAND..."
-	cmd.Long = `Run a program beside a sidecar. The sidecar gives each store a local address, registers the instance, and passes requests to the
-program through a guard. See docs/guides/connect/run.md.
+	cmd.Long = `Run a program beside a sidecar. The sidecar gives each store a local address, registers the instance, and passes requests to
+the program through a guard. See docs/guides/connect/run.md.
 
 The configuration is that of a sidecar. Without --config, the command uses the one that "pentad setup" has installed on this machine.
 SIGTERM and Ctrl-C let requests finish, and then stop the program. SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on.
@@ -44,7 +44,8 @@ flag or file.`
 	flags.StringVar((*string)(&program.When), "when", "", "`where` the program runs: always, active (in each instance of the active cell) "+
 		"or single (in one instance); replaces run.when")
 	flags.StringVar(&program.Job, "job", "", "run beside the sidecar that has this configuration, as the job with this `name`")
-	flags.BoolVar(&program.Skip, "skip", false, "for cron: exit instead of waiting if it isn't this instance's turn; --when is then single by default")
+	flags.BoolVar(&program.Skip, "skip", false,
+		"for cron: exit instead of waiting if it isn't this instance's turn; --when is then single by default")
 
 	cmd.Args = commandAfterDashes
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error { return prepareRun(cmd, args, program) }

@@ -142,11 +142,8 @@ func (e *estate) declare(ctx context.Context) error {
 	for _, o := range e.layout.Objects() {
 		_, err := e.OfKind(v1alpha1.KindOf(o)).Apply(ctx, o, metav1.ApplyOptions{FieldManager: manager})
 		if apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
-			return fmt.Errorf("%w: somebody has changed what setup declares: undo that, or go on with kubectl and objects.yaml: %w", errHopeless, err)
-		}
-		if apierrors.IsInvalid(err) && strings.Contains(err.Error(), "needs level") {
-			_, reason, _ := strings.Cut(err.Error(), "needs level")
-			return errors.New("setup needs level" + reason)
+			return fmt.Errorf("%w: somebody has changed what setup declares: undo that, or go on with kubectl and objects.yaml: %w",
+				errHopeless, err)
 		}
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/internal/tooling/setup"
@@ -176,14 +177,19 @@ func (r replies) file() string {
 		for _, m := range machines {
 			pairs = append(pairs, scalar(m[0])+": "+scalar(m[1]))
 		}
-		fmt.Fprintf(&b, "  %s: {machines: {%s}%s}\n", scalar(name), strings.Join(pairs, ", "), map[string]string{"arbiter": ", arbiter: true"}[flag])
+		fmt.Fprintf(&b, "  %s: {machines: {%s}%s}\n", scalar(name), strings.Join(pairs, ", "),
+			map[string]string{"arbiter": ", arbiter: true"}[flag])
 	}
 
 	name := r["application"]
 	line("databases:\n  %s: {type: %s, primary: %s, standbys: [%s]}", name, r["type"], r["primary"], r["replica"])
 	line("applications:\n  %s:\n    database: %s\n    unit: %s", name, name, r["unit"])
 	fmt.Fprintf(&b, "    machines: [%s]\n", list(words(r["machines"]), ""))
-	line("    port: %s\n    host: %s", r["port"], r["host"])
+	port := scalar(r["port"])
+	if n, err := strconv.Atoi(r["port"]); err == nil {
+		port = strconv.Itoa(n)
+	}
+	fmt.Fprintf(&b, "    port: %s\n    host: %s\n", port, scalar(r["host"]))
 	if r["health"] != none {
 		line("    health: %s", r["health"])
 	}
@@ -211,8 +217,9 @@ func list(values []string, field string) string {
 
 // scalar quotes a value unless YAML reads it as it is typed.
 func scalar(value string) string {
-	special := map[string]bool{"y": true, "n": true, "yes": true, "no": true, "on": true, "off": true, "true": true, "false": true, "null": true}
-	if value == "" || special[value] || value[0] == '-' || strings.Trim(value, "abcdefghijklmnopqrstuvwxyz0123456789./_-") != "" {
+	var read any
+	err := yaml.Unmarshal([]byte(value), &read)
+	if err != nil || read != value || strings.Trim(value, "abcdefghijklmnopqrstuvwxyz0123456789./_-") != "" {
 		return strconv.Quote(value)
 	}
 	return value

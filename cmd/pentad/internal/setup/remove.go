@@ -77,6 +77,9 @@ func release(cmd *cobra.Command, dir setup.Directory) error {
 		if err := e.await(cmd.Context(), "Checking the databases", e.areHome); err != nil {
 			return err
 		}
+		if err := e.await(cmd.Context(), "Looking for jobs", e.showJobs); err != nil {
+			return err
+		}
 		if err := cli.Confirm(cmd, "End all failovers and recovery plans?"); err != nil {
 			return err
 		}
@@ -91,6 +94,23 @@ func release(cmd *cobra.Command, dir setup.Directory) error {
 	}
 	plain.Line(e.out, "Nothing moves any more. Run `sudo pentad setup remove` on %s now, and then on all other machines.",
 		plain.Few(slices.Compact(slices.Sorted(slices.Values(first))), len(first)))
+	return nil
+}
+
+// showJobs names the jobs that setup hasn't installed, and so can't give back.
+func (e *estate) showJobs(ctx context.Context) error {
+	all, err := e.Jobs(ctx)
+	if err != nil {
+		return err
+	}
+
+	var jobs []string
+	for _, job := range all.Jobs {
+		if _, installed := e.layout.Applications[job.Name]; !installed {
+			jobs = append(jobs, job.Name+", last on "+job.Instance)
+		}
+	}
+	writeList(e.out, "These jobs will run nowhere until you remove `pentad run` from their commands, on one machine only:", jobs)
 	return nil
 }
 

@@ -65,7 +65,8 @@ func (e *estate) report(ctx context.Context) error {
 	return err
 }
 
-// planFindings returns each finding that isn't green once. It leaves out that a new plan has never run, and that setup declares no capacity.
+// planFindings returns each finding that isn't green once. It leaves out that a new plan has never run, and that setup declares no
+// capacity.
 func (e *estate) planFindings(ctx context.Context) (all []answers.PlanFinding, _ error) {
 	for _, name := range e.layout.Plans() {
 		plan, err := e.RecoveryPlans().Explain(ctx, name)
@@ -74,8 +75,11 @@ func (e *estate) planFindings(ctx context.Context) (all []answers.PlanFinding, _
 		}
 
 		for _, f := range plan.Findings {
-			expected := f.Light == answers.Yellow && (slices.Contains([]string{"drill", "rto", "calls"}, f.Check) || f.Check == "capacity" && f.Subject == "")
-			seen := slices.ContainsFunc(all, func(other answers.PlanFinding) bool { return other.Subject == f.Subject && other.Finding == f.Finding })
+			expected := f.Light == answers.Yellow &&
+				(slices.Contains([]string{"drill", "rto", "calls"}, f.Check) || f.Check == "capacity" && f.Subject == "")
+			seen := slices.ContainsFunc(all, func(other answers.PlanFinding) bool {
+				return other.Subject == f.Subject && other.Finding == f.Finding
+			})
 			if f.Light != answers.Green && !expected && !seen {
 				all = append(all, f)
 			}

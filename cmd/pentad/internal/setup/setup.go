@@ -44,7 +44,8 @@ The directory has the keys of the whole estate. Keep it off the machines, and ke
 
 	fileFlag(cmd, &file)
 	dirFlag(cmd, &dir)
-	cmd.Flags().StringArrayVar(&renew, "renew", nil, "give this `machine` new certificates, as it needs after the loss of its disk; may be repeated")
+	cmd.Flags().StringArrayVar(&renew, "renew", nil,
+		"give this `machine` new certificates, as it needs after the loss of its disk; may be repeated")
 	cmd.AddCommand(newInitCommand(), newInstallCommand(), newApplyCommand(), newRemoveCommand(), newAdoptCommand())
 	return cmd
 }

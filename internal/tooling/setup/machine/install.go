@@ -15,7 +15,8 @@ import (
 type Login struct{ User, Password string }
 
 func loginError(err error) error {
-	return fmt.Errorf("can't log in as its administrator: %w\nName a superuser with --admin, and a file with its password with --password-file", err)
+	return fmt.Errorf("can't log in as its administrator: %w\n"+
+		"Name a superuser with --admin, and a file with its password with --password-file", err)
 }
 
 // installation makes the Plan of an installation.
@@ -60,7 +61,10 @@ func Install(ctx context.Context, bundle *setup.Bundle, login Login) (*Plan, err
 	in.adoption(ctx)
 
 	if (files{journalFile: j.encode()}).differ() {
-		save := Change{Text: "record the present state in " + stateDir + ", for pentad setup remove", do: func(context.Context) error { return j.save() }}
+		save := Change{
+			Text: "record the present state in " + stateDir + ", for pentad setup remove",
+			do:   func(context.Context) error { return j.save() },
+		}
 		in.Changes = slices.Insert(in.Changes, 0, save)
 	}
 	return in.checked()
@@ -78,7 +82,8 @@ func (in *installation) checkBundle() {
 	}
 
 	if now := time.Now(); now.After(b.Expires) {
-		in.refuse("the bundle's certificates expired on %s: run `pentad setup` again, and copy the new bundle here", b.Expires.Format(time.DateOnly))
+		in.refuse("the bundle's certificates expired on %s: run `pentad setup` again, and copy the new bundle here",
+			b.Expires.Format(time.DateOnly))
 	} else if from := validFrom(b); now.Before(from) {
 		in.refuse("the bundle's certificates are valid from %s, and this machine's clock says %s: correct the clock",
 			from.Format(time.DateTime), now.UTC().Format(time.DateTime))

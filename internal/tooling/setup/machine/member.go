@@ -88,7 +88,8 @@ func (d *database) restartOwnUnit(ctx context.Context) error {
 		return err
 	}
 	if !d.reachable(ctx) {
-		return fmt.Errorf("it doesn't listen on %s: read `journalctl -u %s`, and look for a setting that overrides its addresses", d.address, d.Unit)
+		return fmt.Errorf("it doesn't listen on %s: read `journalctl -u %s`, and look for a setting that overrides its addresses",
+			d.address, d.Unit)
 	}
 	return nil
 }
@@ -107,6 +108,10 @@ func (in *installation) member(ctx context.Context, m setup.Member) {
 	in.needPorts(d.keeperService(), "", m.Keeper.Listen.GRPC, m.Keeper.Listen.Admin)
 
 	waits := m.Number == 0 && !d.handedOver()
+	if !d.handedOver() {
+		in.note("Under its keeper, %s is restarted with `systemctl restart %s`. systemd then skips each start of %s without an error.",
+			m.Database, d.keeperService(), d.Unit)
+	}
 	in.keeper(ctx, d, waits)
 	d.engine().admitClients(ctx, in)
 	if !waits {

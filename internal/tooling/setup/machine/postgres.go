@@ -60,7 +60,8 @@ const (
 )
 
 // driverSetting matches the lines that the keeper writes into postgresql.auto.conf. Those in capitals are temporary.
-var driverSetting = regexp.MustCompile(`^(primary_conninfo|primary_slot_name|synchronous_standby_names|synchronized_standby_slots|[A-Z_]+)\s*=`)
+var driverSetting = regexp.MustCompile(
+	`^(primary_conninfo|primary_slot_name|synchronous_standby_names|synchronized_standby_slots|[A-Z_]+)\s*=`)
 
 func (p postgresServer) psql(ctx context.Context, host, role, password, sql string) (string, error) {
 	return command{
@@ -172,7 +173,11 @@ func (p postgresServer) drivers() keeper.Drivers {
 	return keeper.Drivers{Postgres: &postgres.Config{DataDir: p.DataDir, PasswordFile: setup.PasswordFile(p.Database)}}
 }
 
-func (postgresServer) keeperUnit() string { return "" }
+// keeperUnit keeps `systemctl reload postgresql` working, which Debian's tools and renewals of certificates use.
+func (p postgresServer) keeperUnit() string {
+	return fmt.Sprintf("ExecReload=-%s/pg_ctl reload --silent --pgdata %s\n\n[Unit]\nReloadPropagatedFrom=postgresql.service\n",
+		filepath.Dir(p.Command[0]), p.DataDir)
+}
 
 func (p postgresServer) admitClients(_ context.Context, in *installation) {
 	old, err := os.ReadFile(p.Rules)
@@ -335,7 +340,8 @@ func (p postgresServer) afterKeeper() error {
 	}
 
 	own := slices.DeleteFunc(withoutLines(string(text)), driverSetting.MatchString)
-	return errors.Join(p.writeOwn(files{path: []byte(strings.Join(own, "\n") + "\n")}), os.RemoveAll(p.DataDir+"/standby.signal"))
+	return errors.Join(p.writeOwn(files{path: []byte(strings.Join(own, "\n") + "\n")}),
+		os.RemoveAll(p.DataDir+"/standby.signal"), os.RemoveAll(p.DataDir+"/pgsql_tmp.pentad-reserve"))
 }
 
 // forget keeps the rules for the applications' machines, and the settings for WAL. They do no harm, and the application may need them.

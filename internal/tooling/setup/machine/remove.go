@@ -51,6 +51,9 @@ func Remove(ctx context.Context, login Login, force bool) (*Plan, error) {
 	r.add("remove "+stateDir, func(ctx context.Context) error {
 		return errors.Join(dropUnitFile("pentad-keeper@.service"), systemctl(ctx, "daemon-reload"), os.RemoveAll(stateDir))
 	})
+	if len(j.Machine.Instances) > 0 {
+		r.note("Cron lines and units that call `pentad run --job` will run nothing. Restore their own commands, on one machine only.")
+	}
 	r.note("The program %s and the user %s stay.", programPath, serviceUser)
 	return r.checked()
 }
