@@ -67,6 +67,11 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 
 	l.exports = "export KUBECONFIG=$PWD/pentad-setup/kubeconfig\n"
 	l.do("cat >pentad-setup.yaml <<END\n"+shopFile+"END\npentad setup", "127.0.0.1:13306")
+	l.do(`scp pentad-setup/bundles/e2.tar e2:
+		ssh e2 "mariadb shop -e 'CREATE TABLE old (n INT) ENGINE=MyISAM; CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO SELECT 1'"`)
+	l.refuses("ssh e2 pentad setup install e2.tar --yes", "ENGINE=InnoDB for shop.old")
+	l.do(`ssh e2 "mariadb shop -e 'ALTER TABLE old ENGINE=InnoDB'"`)
+
 	for _, machine := range []string{"n1", "w2", "w1", "e2", "e1"} {
 		installInterrupted(l, machine)
 	}
@@ -97,9 +102,16 @@ func TestADjangoSiteWithMariaDBNeedsOnlyAnotherFile(t *testing.T) {
 	users.stop()
 	l.do("pentad setup remove --yes; for m in e2 e1 w1 w2 n1; do ssh $m pentad setup remove --yes; done")
 	l.do(`ssh e2 systemctl is-active mariadb; ssh e1 "mariadb -h 10.1.0.6 -u shop -ponly-for-tests shop -e 'CREATE TABLE later (n INT)'"`)
+	l.do("ssh e2 mariadb-dump --all-databases >/dev/null")
 	users.expectWrites(func() string {
 		output, err := l.try(`ssh e2 "mariadb shop -Ne 'SELECT name FROM auth_group'"`)
 		must(t, err)
 		return output
 	})
+
+	// The same directory sets it up again.
+	l.do("pentad setup; for m in e1 e2 w1 w2 n1; do scp pentad-setup/bundles/$m.tar $m: && ssh $m pentad setup install $m.tar --yes; done")
+	again := startCrowd(l, map[string]user{"again": administrator(newBrowser(l, "shop.example.com", "e1", "w1"), "again")})
+	l.do("pentad setup apply --yes", "Protected.")
+	again.awaitService()
 }

@@ -171,7 +171,7 @@ func (e *estate) protect(ctx context.Context, name string) error {
 		return errors.Join(err, errors.New("its failover was just armed"))
 	}
 
-	if err := firstRed(state.Checks, ""); err != nil {
+	if err := redChecks(state.Checks, ""); err != nil {
 		return err
 	}
 	switch failover := store.Status.Failover; {
@@ -195,13 +195,13 @@ func (e *estate) adoptionObstacle(state *answers.OneStore) error {
 		if m.Doing != "" {
 			return fmt.Errorf("the standby on %s: %s", m.Cluster, m.Doing)
 		}
-		if err := firstRed(state.Checks, m.Center); err != nil {
+		if err := redChecks(state.Checks, m.Center); err != nil {
 			return err
 		}
 	}
 
 	machine := e.layout.Databases[state.Name].Primary
-	if err := firstRed(state.Checks, state.Primary); err != nil && !slices.ContainsFunc(state.Members, unreported) {
+	if err := redChecks(state.Checks, state.Primary); err != nil && !slices.ContainsFunc(state.Members, unreported) {
 		return err
 	}
 	return fmt.Errorf("%s has not handed it to its keeper yet: install the bundle there, or read `journalctl -u pentad-adopt`", machine)
@@ -209,14 +209,20 @@ func (e *estate) adoptionObstacle(state *answers.OneStore) error {
 
 func unreported(m answers.StoreMember) bool { return m.Reported.IsZero() }
 
-// firstRed returns the first red check of a member, or of any if center is empty.
-func firstRed(checks []answers.StoreCheck, center string) error {
+// redChecks describes the red checks of a member, or of all if center is empty.
+func redChecks(checks []answers.StoreCheck, center string) error {
+	var red []string
 	for _, c := range checks {
 		if c.Light == answers.Red && (center == "" || c.Member == center) {
-			return fmt.Errorf("check %s is red: %s", strings.TrimSpace(c.Name+" "+c.Member), strings.TrimSuffix(c.Finding+": "+c.Remedy, ": "))
+			name, advice := strings.TrimSpace(c.Name+" "+c.Member), strings.TrimSuffix(c.Finding+": "+c.Remedy, ": ")
+			red = append(red, fmt.Sprintf("check %s is red: %s", name, advice))
 		}
 	}
-	return nil
+
+	if len(red) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(red, "; "))
 }
 
 // serves returns nil when an application is ready on each of its machines.

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/yaml"
 
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
+	"pentad.dev/pentad/internal/foundation/yamlfile"
 	"pentad.dev/pentad/internal/tooling/setup"
 	"pentad.dev/pentad/process"
 )
@@ -218,7 +218,7 @@ func list(values []string, field string) string {
 // scalar quotes a value unless YAML reads it as it is typed.
 func scalar(value string) string {
 	var read any
-	err := yaml.Unmarshal([]byte(value), &read)
+	err := yamlfile.Default().Unmarshal([]byte(value), &read)
 	if err != nil || read != value || strings.Trim(value, "abcdefghijklmnopqrstuvwxyz0123456789./_-") != "" {
 		return strconv.Quote(value)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -111,7 +112,7 @@ func writeList(out io.Writer, title string, items []string) {
 
 func writeNextSteps(out io.Writer, layout *setup.Layout, dir setup.Directory, changed []string) {
 	if len(changed) == 0 {
-		fmt.Fprintf(out, "\nNo bundle has changed.\n")
+		fmt.Fprintf(out, "\nNo bundle has changed. A machine that is not installed yet needs its bundle from %s.\n", filepath.Dir(dir.Bundle("")))
 		return
 	}
 

@@ -30,11 +30,11 @@ const (
 
 // mariaDBFacts is what setup needs to know about a running server.
 type mariaDBFacts struct {
-	version, dataDir, socket, port, format, relayLog string
-	binlog, readOnly, hasData, hasAccount            bool
+	version, dataDir, socket, port, relayLog string
+	binlog, readOnly, hasData, hasAccount    bool
 }
 
-const mariaDBFactsSQL = `SELECT @@version, @@datadir, @@socket, @@port, @@binlog_format, IFNULL(@@relay_log, ''), @@log_bin + 0,
+const mariaDBFactsSQL = `SELECT @@version, @@datadir, @@socket, @@port, IFNULL(@@relay_log, ''), @@log_bin + 0,
   @@read_only NOT IN ('0', 'OFF'),
   EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')),
   EXISTS (SELECT 1 FROM mysql.user WHERE user = 'pentad')`
@@ -70,10 +70,10 @@ func (m mariaDBServer) facts(ctx context.Context) (mariaDBFacts, error) {
 	}
 
 	c := strings.Split(out, "\t")
-	if len(c) != 10 {
+	if len(c) != 9 {
 		return mariaDBFacts{}, fmt.Errorf("unexpected answer of the server: %.200q", out)
 	}
-	return mariaDBFacts{c[0], filepath.Clean(c[1]), c[2], c[3], c[4], c[5], c[6] == "1", c[7] == "1", c[8] == "1", c[9] == "1"}, nil
+	return mariaDBFacts{c[0], filepath.Clean(c[1]), c[2], c[3], c[4], c[5] == "1", c[6] == "1", c[7] == "1", c[8] == "1"}, nil
 }
 
 func (m mariaDBServer) inspect(ctx context.Context, running *listener) (empty bool, err error) {
@@ -129,6 +129,7 @@ func (m mariaDBServer) describeOptions(f mariaDBFacts) error {
 
 	m.Options = []string{
 		fmt.Sprintf("server_id = %d", firstServerID+m.Number),
+		"binlog_format = ROW",
 		"sync_binlog = 1",
 		"sync_relay_log = 1",
 		"innodb_flush_log_at_trx_commit = 1",
@@ -141,9 +142,6 @@ func (m mariaDBServer) describeOptions(f mariaDBFacts) error {
 	}
 	if f.relayLog == "" {
 		m.Options = append(m.Options, "relay_log = relay")
-	}
-	if f.format != "MIXED" {
-		m.Options = append(m.Options, "binlog_format = ROW")
 	}
 	return nil
 }
@@ -158,7 +156,7 @@ func (m mariaDBServer) describeStandby() error {
 	m.User, m.Unit = cmp.Or(m.User, "mysql"), cmp.Or(m.Unit, "mariadb.service")
 	m.DataDir, m.Socket = filepath.Join(standbyDir, m.Database), standbySocket
 	m.Command = []string{programs[at], "--datadir=" + m.DataDir, "--socket=" + m.Socket, "--port=" + strconv.Itoa(m.Port)}
-	return m.describeOptions(mariaDBFacts{format: "MIXED"}) // MariaDB's default
+	return m.describeOptions(mariaDBFacts{})
 }
 
 func (m mariaDBServer) drivers() keeper.Drivers {
@@ -185,6 +183,9 @@ func (m mariaDBServer) prepareOrigin(ctx context.Context, in *installation) {
 		return
 	}
 
+	m.checkTables(ctx, in)
+	m.checkOptions(ctx, in)
+
 	if options := m.options(false); options.differ() {
 		in.add("write "+m.Rules, func(context.Context) error { return options.write() })
 	}
@@ -201,6 +202,7 @@ func (m mariaDBServer) prepareOrigin(ctx context.Context, in *installation) {
 			return done.set(digestOf(password))
 		})
 	}
+	m.admitEvents(ctx, in)
 }
 
 // createAccount may be repeated, because MariaDB has no transactions for these statements.
@@ -233,7 +235,10 @@ func (m mariaDBServer) followers(ctx context.Context) (int, error) {
 
 func (m mariaDBServer) beforeKeeper(context.Context) error { return m.options(true).write() }
 
-func (m mariaDBServer) afterKeeper() error { return os.RemoveAll(m.Rules) }
+// afterKeeper also removes the driver's folder. The server would take it for a database, and mariadb-dump would then fail.
+func (m mariaDBServer) afterKeeper() error {
+	return errors.Join(os.RemoveAll(m.Rules), os.RemoveAll(filepath.Join(m.DataDir, ".pentad")))
+}
 
 // forget keeps the accounts for the applications' machines, because the application may need them.
 func (m mariaDBServer) forget(ctx context.Context) error {
