@@ -31,6 +31,11 @@ func needsRecheck(c serve.Caller, now time.Time) bool {
 	return isNetworkGateway(c) && c.Since.Before(from) && now.After(from) && c.Expires.Sub(now) > returnsWithin
 }
 
+func isUsersGateway(c serve.Caller) bool {
+	class, _, _ := strings.Cut(c.View, " ")
+	return class == render.ClassGateway.String()
+}
+
 // certified reports whether a data plane has a certificate, according to its bootstrap or its sidecar.
 func certified(n serve.Node) bool {
 	_, _, _, files := render.CertificateFiles(n.Metadata)
@@ -76,13 +81,16 @@ func (w *gatewayWatch) look(r *Relay) load.GatewayReport {
 		}
 		revoked, hasGateways = c.Revoked(), c.HasGateways(r.config.Cluster)
 	})
+
+	callers := r.xds.Callers(w.flushed)
+	noUsersGateway := !slices.ContainsFunc(callers, isUsersGateway)
 	if len(settings) == 0 && !hasGateways {
 		*w = gatewayWatch{}
-		return load.GatewayReport{}
+		return load.GatewayReport{NoUsersGateway: noUsersGateway}
 	}
 	own, now := settings[r.config.Cluster].Identity, time.Now()
-	report, current := judgeCallers(w.recheck(r.xds.Callers(w.flushed), now), "spiffe://"+r.identity.ID().TrustDomain+"/"+own, now)
-	report.Counted, report.PlainCall = true, r.plainCalls.recent(now)
+	report, current := judgeCallers(w.recheck(callers, now), "spiffe://"+r.identity.ID().TrustDomain+"/"+own, now)
+	report.Counted, report.PlainCall, report.NoUsersGateway = true, r.plainCalls.recent(now), noUsersGateway
 	if slices.Contains(revoked, own) {
 		report.Unfit = []string{own + " is revoked: give the gateways another identity"}
 	}

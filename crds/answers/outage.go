@@ -76,7 +76,8 @@ const (
 	OutageStale = "StaleDataPlanes"
 	// OutageCalls means that callers report failures.
 	OutageCalls = "CallsFail"
-	// OutageGateways means that the network gateways of a cluster are absent, or unfit for mutual TLS.
+	// OutageGateways means that the network gateways of a cluster are absent, or unfit for mutual TLS, or that its gateway
+	// for users is absent.
 	OutageGateways = "GatewaysFail"
 )
 

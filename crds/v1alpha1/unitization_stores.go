@@ -17,13 +17,6 @@ const (
 	UnusedStoresAnnotation = "pentad.dev/unused-stores"
 )
 
-// LabelUnusedStore is on an instance whose program has never connected to the local address of the Store in the label's value.
-const LabelUnusedStore = "pentad.dev/unused-store"
-
-// LabelNotServing is on an instance whose program waits for its turn, is starting, or has exited. Such an instance may be ready, because it
-// holds requests. The value says which.
-const LabelNotServing = "pentad.dev/not-serving"
-
 // AllStores returns the names of the unit's stores in a new slice: Store, and then AdditionalStores. It returns nil
 // for a unit without a store.
 func (u *Unit) AllStores() []string {

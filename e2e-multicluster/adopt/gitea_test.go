@@ -285,8 +285,13 @@ func TestASingleJobNeverOverlaps(t *testing.T) {
 	t.Logf("RESULT the job's runs: %v", seen)
 }
 
-func TestAWrongAddressAtTheStandbyIsNeverGreen(t *testing.T) {
+func TestAMissingGatewayOrAWrongAddressIsNeverGreen(t *testing.T) {
 	l, _ := protectedGitea(t)
+	l.do("ssh e1 systemctl stop pentad-gateway")
+	l.until("(pentad status || true) | grep 'no gateway is connected in e1'")
+	l.do("ssh e1 systemctl start pentad-gateway")
+	l.until("pentad status | grep 'no outage'")
+
 	l.do(`ssh w1 "sed -i 's/127.0.0.1:15432/10.1.0.6:5432/' /etc/gitea/app.ini"`)
 
 	const complaint = "has never connected to the local address of store gitea"

@@ -27,6 +27,8 @@ type GatewayReport struct {
 	Uncertified []string `json:"uncertified,omitempty"`
 	// PlainCall describes a recent call that reached a gateway without a certificate.
 	PlainCall string `json:"plainCall,omitempty"`
+	// NoUsersGateway says that no gateway for users is connected to the relay.
+	NoUsersGateway bool `json:"noUsersGateway,omitempty"`
 }
 
 // SetGatewayReport replaces the report in the feed.

@@ -3,8 +3,10 @@ package outage
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"pentad.dev/pentad/crds/answers"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
 	"pentad.dev/pentad/federation/tiers"
 )
@@ -37,4 +39,36 @@ func behindGateways(s *catalog.Service) (clusters []string) {
 		}
 	}
 	return clusters
+}
+
+// ofUsersGateways returns the services that users may not reach, because a cluster lacks the gateway that it is declared to have. No load
+// report shows a connection that was refused. The outages are Unknown, because users may take another gateway.
+func (f *finder) ofUsersGateways() (all []answers.Outage) {
+	absent := map[string]bool{}
+	for _, report := range f.GatewayReports {
+		cluster, _, _ := strings.Cut(report.Relay, "/")
+		atOthers, seen := absent[cluster]
+		absent[cluster] = report.NoUsersGateway && (atOthers || !seen)
+	}
+
+	var lacking []string
+	for c := range f.Declared.Clusters() {
+		if c.Annotations[v1alpha1.GatewayAnnotation] == "true" && absent[c.Name] && f.heard(c.Name) {
+			lacking = append(lacking, c.Name)
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+
+	for p := range f.Declared.Policies() {
+		if p.Spec.Gateway != nil {
+			all = append(all, answers.Outage{
+				Kind: answers.KindService, Name: p.Spec.Service, Reason: answers.OutageGateways, Unknown: true,
+				Message: "users may not get in: no gateway is connected in " + listed(lacking),
+				Remedy:  "start it there; after pentad setup, `systemctl status pentad-gateway` says why it has stopped",
+			})
+		}
+	}
+	return all
 }

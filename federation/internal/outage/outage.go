@@ -51,6 +51,8 @@ type Facts struct {
 	Unserved map[string][]survey.Problem
 	// Gateways is the result of survey.Gateways.Faults.
 	Gateways map[string]string
+	// GatewayReports has one report of each relay.
+	GatewayReports []load.GatewayReport
 	// AwaitedStore is targets.Cells.AwaitedStore. It may be nil.
 	AwaitedStore func(targets.Target) string
 	// Advice is readiness.Advice: how a RecoveryPlan leaves some dead centers, and what it leaves behind. It may be nil.
@@ -90,7 +92,7 @@ func (w *Watcher) Look(facts Facts) *answers.Outages {
 	found.Unseen = f.unseen()
 	ofStores := f.ofStores()
 	since, certain := map[subject]time.Time{}, map[subject]bool{}
-	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant), f.ofGateways())
+	all := slices.Concat(f.ofUnitizations(ofStores), ofStores, f.ofServices(found.Vacant), f.ofGateways(), f.ofUsersGateways())
 	w.doubtOldFailures(all, f.Now)
 	for _, o := range all {
 		key := subject{o.Kind, o.Name, o.Unit}

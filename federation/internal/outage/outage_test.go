@@ -207,3 +207,23 @@ func TestFailuresFromBeforeARepairAreNoCertainOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyADeclaredGatewayForUsersIsMissed(t *testing.T) {
+	e := newEstate()
+	routed := v1alpha1.ServicePolicySpec{Service: "orders", Gateway: &v1alpha1.GatewayRoutes{}}
+	e.policies = append(e.policies, &v1alpha1.ServicePolicy{Spec: routed})
+	e.facts.GatewayReports = []load.GatewayReport{
+		{Relay: "a1/one", NoUsersGateway: true}, {Relay: "b1/one"}, {Relay: "b1/two", NoUsersGateway: true},
+	}
+	if found := new(Watcher).Look(e.facts).List; len(found) > 0 {
+		t.Errorf("without the annotation: got %+v, want no outage", found)
+	}
+
+	for _, c := range e.clusters {
+		c.Annotations = map[string]string{v1alpha1.GatewayAnnotation: "true"}
+	}
+	found := new(Watcher).Look(e.facts).List
+	if len(found) != 1 || !found[0].Unknown || !strings.HasSuffix(found[0].Message, "no gateway is connected in a1") {
+		t.Errorf("got %+v, want an unknown outage that names only a1", found)
+	}
+}

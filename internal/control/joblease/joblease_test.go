@@ -119,7 +119,7 @@ func (w *world) call(ctx context.Context, instance string, r *leasepb.Request) (
 				return
 			}
 			answer := w.serve(r, max(0, w.intN(12)-8))
-			if time.Sleep(w.delay()); !w.isCut(instance) && w.intN(10) > 0 {
+			if time.Sleep(w.delay()); !w.isCut(instance) && w.intN(10) > 0 { // the simulated time passes
 				answers <- answer
 			}
 		})

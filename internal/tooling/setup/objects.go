@@ -27,7 +27,7 @@ func (l *Layout) Objects() (all []v1alpha1.Object) {
 	}
 	for _, machine := range l.History.Machines {
 		if l.isCluster(machine) {
-			add(machine, &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: l.RegionOf(machine), Type: v1alpha1.ClusterVM}})
+			add(machine, l.cluster(machine))
 		}
 	}
 	for _, name := range l.History.Databases {
@@ -64,6 +64,14 @@ func (l *Layout) center(region string) *v1alpha1.Center {
 		role = v1alpha1.CenterArbiter
 	}
 	return &v1alpha1.Center{Spec: v1alpha1.CenterSpec{Region: region, Role: role}}
+}
+
+func (l *Layout) cluster(machine string) *v1alpha1.Cluster {
+	c := &v1alpha1.Cluster{Spec: v1alpha1.ClusterSpec{Center: l.RegionOf(machine), Type: v1alpha1.ClusterVM}}
+	if l.hasGateway(machine) {
+		c.Annotations = map[string]string{v1alpha1.GatewayAnnotation: "true"}
+	}
+	return c
 }
 
 func (l *Layout) store(name string) *v1alpha1.Store {

@@ -72,7 +72,7 @@ func (s *Observer) Outages(declared v1alpha1.Lookup) *answers.Outages {
 	facts := outage.Facts{
 		Declared: declared, Now: time.Now(), Up: time.Duration(hearing.GetUpMs()) * time.Millisecond, Leaderless: s.Leaderless(),
 		Silence: map[string]time.Duration{}, Stores: s.Evidence(declared), Load: s.Loads.Live(),
-		Unserved: s.Serving().ByService(), Gateways: s.NetworkGateways().Faults(declared),
+		Unserved: s.Serving().ByService(), Gateways: s.NetworkGateways().Faults(declared), GatewayReports: s.Loads.GatewayReports(),
 		AwaitedStore: func(t targets.Target) string { return cells().AwaitedStore(t) },
 		Advice: func(dead []string) (string, []string) {
 			return readiness.Advice(recoveryEstate(s.Machine.View()), dead)
