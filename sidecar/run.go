@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -20,6 +21,9 @@ import (
 	"pentad.dev/pentad/sidecar/internal/runner"
 	"pentad.dev/pentad/unitization/permit"
 )
+
+// maxJobName leaves room for the service in the name of the lease.
+const maxJobName = 100
 
 // ErrInterrupted means that a Program with Skip has not begun or not finished, for a reason other than its own.
 var ErrInterrupted = runner.ErrInterrupted
@@ -93,10 +97,20 @@ func (p Program) validate(when When) error {
 		return errors.New("--skip needs --job, which names the job")
 	case p.Job == "":
 		return nil
+	case len(p.Job) > maxJobName:
+		return fmt.Errorf("--job: has %d characters: must have at most %d", len(p.Job), maxJobName)
 	case when == Always:
 		return errors.New("--job needs --when active or --when single")
 	}
 	return joblease.CheckName("--job", p.Job)
+}
+
+// leaseName keeps the jobs of two services in one unit apart.
+func (p Program) leaseName(service string) string {
+	if p.Job == "" {
+		return service
+	}
+	return service + "." + p.Job
 }
 
 // openForJob opens only what a job needs. Another process has the data directory and the listeners.
@@ -177,7 +191,7 @@ func (s *Sidecar) newRunner(p Program) (*runner.Runner, error) {
 			Clock:     permit.SystemClock(),
 			SinceBoot: system.SinceBoot,
 			Cell:      cell,
-			Job:       cmp.Or(p.Job, s.config.Guard.Service),
+			Job:       p.leaseName(s.config.Guard.Service),
 			Instance:  run.Instance,
 			Scheduled: p.Skip,
 		}

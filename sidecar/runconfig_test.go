@@ -65,3 +65,10 @@ func TestAWrongProgramIsRefusedBeforeItStarts(t *testing.T) {
 		t.Errorf("a sidecar with run: got %v", err)
 	}
 }
+
+func TestTwoServicesMayNameTheirJobsAlike(t *testing.T) {
+	job := Program{Job: "backup"}
+	if a, b := job.leaseName("gitea"), job.leaseName("dns"); a == b || a == (Program{}).leaseName("gitea") {
+		t.Errorf("got the leases %s and %s, want different ones, and neither the service's own", a, b)
+	}
+}

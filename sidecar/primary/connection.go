@@ -22,6 +22,8 @@ const (
 	acceptAgain = 100 * time.Millisecond
 	// warnEvery is the shortest time between two warnings about refused connections.
 	warnEvery = 10 * time.Second
+	// failureCounts is how long a failed connection is taken as evidence that the primary can't be reached.
+	failureCounts = 30 * time.Second
 )
 
 // allowed has the loopback addresses, because a database may run on the sidecar's machine. Its address comes from the API, so link-local and metadata
@@ -72,8 +74,10 @@ func (f *Forwarder) accept(ctx context.Context, workers *sync.WaitGroup) {
 func (f *Forwarder) forward(ctx context.Context, client net.Conn) error {
 	server, via, err := f.dial(ctx)
 	if err != nil {
+		f.gaveUp.Store(new(time.Now()))
 		return err
 	}
+	f.gaveUp.Store(nil)
 	f.metrics.forwarded.Inc()
 	closeBoth := func() { _, _ = client.Close(), server.Close() }
 	defer context.AfterFunc(ctx, closeBoth)()

@@ -51,6 +51,8 @@ type Forwarder struct {
 	connections atomic.Int64
 	// used says that a client has connected since the start.
 	used atomic.Bool
+	// gaveUp is when a client last waited for the primary in vain. It is nil once another has reached it.
+	gaveUp atomic.Pointer[time.Time]
 
 	mu     sync.Mutex
 	choice choice
@@ -197,6 +199,12 @@ func (f *Forwarder) currentRoute() *route {
 
 // HasPrimary reports whether new connections go to a member at once.
 func (f *Forwarder) HasPrimary() bool { return f.currentRoute().to != member{} }
+
+// Unreachable reports whether the last client, a short while ago, has waited for the primary in vain.
+func (f *Forwarder) Unreachable() bool {
+	at := f.gaveUp.Load()
+	return at != nil && time.Since(*at) < failureCounts
+}
 
 // Used reports whether a client has connected since the start.
 func (f *Forwarder) Used() bool { return f.used.Load() }

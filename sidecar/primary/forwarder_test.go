@@ -143,6 +143,11 @@ func TestAConnectionIsClosedIfNoMemberOpens(t *testing.T) {
 	if got := testutil.ToFloat64(f.metrics.noPrimary); got != 1 {
 		t.Errorf("got %v connections without a primary, want 1", got)
 	}
+
+	e.eventually("the failure is known", f.Unreachable)
+	e.a.set(open(2))
+	e.eventually("the primary is known", f.HasPrimary)
+	e.eventually("a connection has ended the failure", func() bool { e.connect(); return !f.Unreachable() })
 }
 
 func TestConnectionsAboveTheLimitAreClosed(t *testing.T) {

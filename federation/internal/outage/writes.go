@@ -259,6 +259,9 @@ func (f *finder) ofCells(u *v1alpha1.Unitization, r v1alpha1.OwnedRange, ofStore
 		if store := f.awaitedStore(lacking, r.Cells); store != "" {
 			return blameStore(o, ofStore, store)
 		}
+		if cause := f.ofPrograms(u, r); cause != nil && !cause.Unknown {
+			o.Message, o.Remedy = o.Message+": "+cause.Message, cause.Remedy+", or move the unit (`pentad switchover create --help`)"
+		}
 		return o
 	case len(silent) > 0:
 		return f.silent(silent)

@@ -38,6 +38,7 @@ const (
 // Store is a store that the program uses.
 type Store interface {
 	HasPrimary() bool
+	Unreachable() bool
 	Used() bool
 }
 

@@ -92,10 +92,16 @@ func (i *Instance) registration(now state) registration {
 	if now.phase != serving {
 		names := map[phase]string{waiting: "waiting", starting: "starting", gone: "exited"}
 		r.Labels = map[string]string{v1alpha1.LabelNotServing: names[now.phase]}
+	} else if i.lacksStore() {
+		r.Labels = map[string]string{v1alpha1.LabelNotServing: "cannot-reach-its-store"}
 	} else if unused := i.UnusedStore(); unused != "" {
 		r.Labels = map[string]string{v1alpha1.LabelUnusedStore: unused}
 	}
 	return r
+}
+
+func (i *Instance) lacksStore() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(i.cfg.Stores)), Store.Unreachable)
 }
 
 // UnusedStore returns a store to whose local address a healthy program has never connected, or an empty string. Such a program may
