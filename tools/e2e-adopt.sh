@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.."
 need systemd systemctl
 need git git
 need curl curl
+need_program openssl openssl
 need_program ip iproute2
 need mariadb-backup mariadb-backup
 need gunicorn gunicorn

@@ -88,7 +88,7 @@ failover-drills() { step "the drills of automatic failover" make drill-stores SH
 
 adopt() { step "pentad setup with Gitea and Django, there and back" make e2e-adopt RUN='Moved|Django'; }
 adopt-faults() { step "a protected Gitea and a single job, with faults" make e2e-adopt RUN='Outlives|SingleJob'; }
-adopt-mistakes() { step "mistakes in a setup" make e2e-adopt RUN='BadSetups|WrongAddress'; }
+adopt-mistakes() { step "mistakes in a setup, and certificates that expire" make e2e-adopt RUN='BadSetups|WrongAddress|Certificates'; }
 
 releases='^Test(Releases|Moves)' applications='^Test(ApplicationsInACluster|Division|Workloads|TheLargestApplication)'
 members='^Test(MemberChart|MemberManifest|AnIdentity)'

@@ -301,3 +301,25 @@ func TestAMissingGatewayOrAWrongAddressIsNeverGreen(t *testing.T) {
 	l.do(`ssh w1 "sed -i 's/10.1.0.6:5432/127.0.0.1:15432/' /etc/gitea/app.ini; systemctl restart gitea"`)
 	l.until("pentad recovery list | grep 'leave-east-1.*Done'")
 }
+
+func TestKeepersSidecarsAndGatewaysOutliveTheirFirstCertificates(t *testing.T) {
+	l, users := protectedGitea(t)
+	for _, p := range []struct{ machine, name, dir, unit string }{
+		{"w2", "store/gitea.west", "/etc/pentad-keeper/gitea", "pentad-keeper@gitea"},
+		{"w1", "cell/gitea.west", "/etc/pentad-run/gitea", "gitea"},
+		{"w1", "gateway-w1", "/etc/pentad/gateway", "pentad-gateway"},
+	} {
+		l.do(fmt.Sprintf(`pentad certs issue workload %s --dir pentad-setup --valid 1m --out-dir %s
+			for file in tls.crt tls.key; do scp %[2]s/$file %[3]s:%[4]s/$file; done
+			ssh %[3]s systemctl restart %[2]s`, p.name, p.unit, p.machine, p.dir))
+	}
+
+	// New relays need new handshakes, which an expired certificate would fail.
+	l.do("sleep 90; for m in w1 w2; do ssh $m systemctl restart pentad-relay pentad-agent; done; pentad setup apply", "Protected.")
+	l.refuses("ssh w1 openssl x509 -checkend 0 -in /etc/pentad/gateway/tls.crt")
+
+	users.awaitService()
+	from := time.Now()
+	l.do("pentad recovery start leave-east --mode Planned --yes")
+	users.judge("a move with renewed certificates", from, false)
+}
