@@ -15,6 +15,7 @@ import (
 	"pentad.dev/pentad/federation/server/internal/replica"
 	"pentad.dev/pentad/internal/control/joblease"
 	"pentad.dev/pentad/internal/control/joblease/leasepb"
+	"pentad.dev/pentad/unitization/permit"
 )
 
 const (
@@ -28,10 +29,13 @@ type leases struct {
 	leasepb.UnimplementedLeasesServer
 	core  *Core
 	limit *rate.Limiter
+	// started is when this server began to serve.
+	started time.Time
 }
 
 func (s *Core) serveLeases() {
-	leasepb.RegisterLeasesServer(s.grpc, &leases{core: s, limit: rate.NewLimiter(leaseChangesPerSecond, leaseChangesPerSecond)})
+	limit := rate.NewLimiter(leaseChangesPerSecond, leaseChangesPerSecond)
+	leasepb.RegisterLeasesServer(s.grpc, &leases{core: s, limit: limit, started: time.Now()})
 }
 
 // Call implements the service Leases.
@@ -51,6 +55,10 @@ func (l *leases) Call(ctx context.Context, r *leasepb.Request) (*leasepb.Respons
 	if r.GetAction() == leasepb.Action_ACTION_READ {
 		lease, active := log.Machine.Lease(r.GetCell(), r.GetJob())
 		return &leasepb.Response{Lease: lease, HolderActive: active, NowUnixMs: log.Now().UnixMilli()}, nil
+	}
+	// A log that was restored from a backup lacks the latest leases, and their holders may still run.
+	if r.GetAction() == leasepb.Action_ACTION_TAKE && time.Since(l.started) < permit.WithDrift(joblease.Lasts) {
+		return nil, status.Errorf(codes.Unavailable, "server %s has just started, and gives no lease until earlier ones have ended", log.Name)
 	}
 	if !l.limit.Allow() {
 		return nil, status.Errorf(codes.ResourceExhausted, "server %s changes at most %d leases a second", log.Name, leaseChangesPerSecond)

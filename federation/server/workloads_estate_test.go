@@ -246,9 +246,13 @@ func awaitLease(t *testing.T, c *joblease.Candidate) (run *joblease.Run) {
 
 func TestALeaseIsRenewedAfterTheLossOfTheLeaderAndOfTheNearestServer(t *testing.T) {
 	t.Parallel()
+	began := time.Now()
 	s := newShop(t, 3, "s1", "s2")
 	s.declareShop()
 	run := awaitLease(t, s.sites["s1"].candidate("shop.s1", "shop.s1", "vm1"))
+	if waited := time.Since(began); waited < joblease.Lasts {
+		t.Errorf("new servers gave a lease after %s, when one from before a restore might still have lasted", waited)
+	}
 	s.sites["s1"].start("lease", run.Keep)
 
 	for _, server := range []func() int{s.leader, func() int { return 0 }} {
