@@ -292,14 +292,14 @@ func TestAMissingGatewayOrAWrongAddressIsNeverGreen(t *testing.T) {
 	l.do("ssh e1 systemctl start pentad-gateway")
 	l.until("pentad status | grep 'no outage'")
 
+	l.do("pentad recovery start leave-east --mode Planned --yes; pentad recovery failback leave-east --yes") // w1 has worked once
 	l.do(`ssh w1 "sed -i 's/127.0.0.1:15432/10.1.0.6:5432/' /etc/gitea/app.ini"`)
 
-	const complaint = "has never connected to the local address of store gitea"
-	l.refuses("pentad recovery start leave-east --mode Planned --yes", "is Held", "the program of service gitea")
-	l.until("(pentad status || true) | tr -s ' \\n' ' ' | grep -e '" + complaint + "' -e 'is not serving in cluster w1'")
+	l.refuses("pentad recovery start leave-east --mode Planned --yes", "is Held", "has never connected to the local address")
+	l.until("(pentad status || true) | grep 'has never connected'")
 
 	l.do(`ssh w1 "sed -i 's/10.1.0.6:5432/127.0.0.1:15432/' /etc/gitea/app.ini; systemctl restart gitea"`)
-	l.until("pentad recovery list | grep 'leave-east-1.*Done'")
+	l.until("pentad recovery list | grep 'leave-east-3.*Done'")
 }
 
 func TestKeepersSidecarsAndGatewaysOutliveTheirFirstCertificates(t *testing.T) {

@@ -49,7 +49,7 @@ type Forwarder struct {
 	// unsaved has a value when the choice has changed.
 	unsaved     chan struct{}
 	connections atomic.Int64
-	// used says that a client has connected since the start.
+	// used says that a client has connected since the start, or since Forget.
 	used atomic.Bool
 	// gaveUp is when a client last waited for the primary in vain. It is nil once another has reached it.
 	gaveUp atomic.Pointer[time.Time]
@@ -206,7 +206,13 @@ func (f *Forwarder) Unreachable() bool {
 	return at != nil && time.Since(*at) < failureCounts
 }
 
-// Used reports whether a client has connected since the start.
+// Forget makes Used and Unreachable speak only of later clients.
+func (f *Forwarder) Forget() {
+	f.used.Store(false)
+	f.gaveUp.Store(nil)
+}
+
+// Used reports whether a client has connected since the start, or since Forget.
 func (f *Forwarder) Used() bool { return f.used.Load() }
 
 // Ready returns an error until the members are known. It doesn't depend on a primary, or each switchover would make all pods unready.

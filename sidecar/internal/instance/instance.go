@@ -40,6 +40,7 @@ type Store interface {
 	HasPrimary() bool
 	Unreachable() bool
 	Used() bool
+	Forget()
 }
 
 // Config describes the program and its surroundings.
@@ -185,8 +186,11 @@ func (i *Instance) Healthy() error {
 	return i.state().healthy(time.Now())
 }
 
-// Wait implements runner.Web.
+// Wait implements runner.Web. The program's next start may have another configuration, so it must show again that it uses its stores.
 func (i *Instance) Wait(holder string) {
+	for _, store := range i.cfg.Stores {
+		store.Forget()
+	}
 	i.change(func(s *state) { s.wait(holder) })
 }
 

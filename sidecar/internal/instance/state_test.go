@@ -39,3 +39,24 @@ func TestWhenAnInstanceIsReadyAndWhenItServes(t *testing.T) {
 		}
 	}
 }
+
+// usedStore is a Store to which a client has connected.
+type usedStore struct {
+	Store
+	forgotten bool
+}
+
+func (s *usedStore) Used() bool { return !s.forgotten }
+
+func (s *usedStore) Forget() { s.forgotten = true }
+
+func TestEachStartOfAProgramMustUseItsStoreAgain(t *testing.T) {
+	i := New(Config{Dir: t.TempDir(), Stores: map[string]Store{"db": &usedStore{}}})
+	i.now.phase = waiting
+	i.Wait("")
+
+	i.now.phase = serving
+	if got := i.UnusedStore(); got != "db" {
+		t.Errorf("got the unused store %q, want db", got)
+	}
+}

@@ -163,8 +163,8 @@ func (m mariaDBServer) drivers() keeper.Drivers {
 	return keeper.Drivers{MySQL: &mysql.Config{DataDir: m.DataDir, Socket: m.Socket, PasswordFile: setup.PasswordFile(m.Database)}}
 }
 
-func (mariaDBServer) keeperUnit() string {
-	return "RuntimeDirectory=mysqld\nRuntimeDirectoryPreserve=yes\n"
+func (mariaDBServer) keeperUnit() (string, files) {
+	return "RuntimeDirectory=mysqld\nRuntimeDirectoryPreserve=yes\n", nil
 }
 
 // options returns the option file. With closed, a server that starts without its keeper refuses writes.

@@ -55,8 +55,8 @@ type engine interface {
 	// asAdmin runs SQL as the administrator.
 	asAdmin(ctx context.Context, sql string) (string, error)
 	drivers() keeper.Drivers
-	// keeperUnit returns the settings that the keeper's unit needs in addition to the user.
-	keeperUnit() string
+	// keeperUnit returns the settings that the keeper's unit needs in addition to the user, and further units.
+	keeperUnit() (string, files)
 	// followers counts the standbys that have caught up.
 	followers(ctx context.Context) (int, error)
 	// beforeKeeper runs just before the keeper replaces the server's own unit.
@@ -74,6 +74,8 @@ func (d *database) engine() engine {
 }
 
 func (d *database) keeperService() string { return "pentad-keeper@" + d.Database + ".service" }
+
+func (d *database) reloadService() string { return "pentad-reload-" + d.Database + ".service" }
 
 // handedOver reports whether the server's own unit can no longer start.
 func (d *database) handedOver() bool { return d.Unit == "" || exists(dropIn(d.Unit)) }
@@ -171,7 +173,9 @@ func (in *installation) keeper(ctx context.Context, d *database, waits bool) {
 	}
 
 	units := packagedUnit("pentad-keeper@.service")
-	units[dropIn(name)] = []byte(setup.Heading + "[Service]\nUser=" + d.User + "\n" + d.engine().keeperUnit())
+	settings, further := d.engine().keeperUnit()
+	units[dropIn(name)] = []byte(setup.Heading + "[Service]\nUser=" + d.User + "\n" + settings)
+	maps.Copy(units, further)
 	all := maps.Clone(config)
 	maps.Copy(all, units)
 

@@ -49,7 +49,7 @@ const postgresFactsSQL = `SELECT json_build_object(
 // standbySettingsSQL prints the settings of all configuration files as one file, without those that name this machine's own files.
 const standbySettingsSQL = `SELECT DISTINCT ON (lower(name)) format('%s = ''%s''', name, replace(replace(setting, '\', '\\'), '''', ''''''))
 FROM pg_file_settings WHERE name IS NOT NULL AND sourcefile NOT LIKE '%/postgresql.auto.conf'
-  AND lower(name) NOT IN ('data_directory', 'hba_file', 'ident_file', 'external_pid_file', 'cluster_name')
+  AND lower(name) NOT IN ('data_directory', 'hba_file', 'ident_file', 'external_pid_file', 'cluster_name', 'listen_addresses')
 ORDER BY lower(name), seqno DESC`
 
 const (
@@ -173,10 +173,24 @@ func (p postgresServer) drivers() keeper.Drivers {
 	return keeper.Drivers{Postgres: &postgres.Config{DataDir: p.DataDir, PasswordFile: setup.PasswordFile(p.Database)}}
 }
 
-// keeperUnit keeps `systemctl reload postgresql` working, which Debian's tools and renewals of certificates use.
-func (p postgresServer) keeperUnit() string {
-	return fmt.Sprintf("ExecReload=-%s/pg_ctl reload --silent --pgdata %s\n\n[Unit]\nReloadPropagatedFrom=postgresql.service\n",
-		filepath.Dir(p.Command[0]), p.DataDir)
+// reloadUnit keeps `systemctl reload postgresql` working, which Debian's tools and renewals of certificates use. It is a unit of its own,
+// because a reload of the keeper's unit replaces the keeper.
+const reloadUnit = setup.Heading + `[Unit]
+Description=Pentad: pass reloads on to the PostgreSQL under %[1]s
+PartOf=%[1]s
+ReloadPropagatedFrom=postgresql.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+User=%[2]s
+ExecStart=/bin/true
+ExecReload=%[3]s/pg_ctl reload --silent --pgdata %[4]s
+`
+
+func (p postgresServer) keeperUnit() (string, files) {
+	unit := fmt.Appendf(nil, reloadUnit, p.keeperService(), p.User, filepath.Dir(p.Command[0]), p.DataDir)
+	return "\n[Unit]\nWants=" + p.reloadService() + "\n", files{"/etc/systemd/system/" + p.reloadService(): unit}
 }
 
 func (p postgresServer) admitClients(_ context.Context, in *installation) {

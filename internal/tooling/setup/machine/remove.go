@@ -114,7 +114,8 @@ func (d *database) removeStandby(ctx context.Context) error {
 
 // removeKeeperFiles keeps the keeper's data directory under another name, because it may have the writes that a Disaster has lost.
 func (d *database) removeKeeperFiles() error {
-	return errors.Join(removeDropIn(d.keeperService()), os.RemoveAll(setup.KeeperDir(d.Database)), setAside(d.Keeper.DataDir))
+	return errors.Join(removeDropIn(d.keeperService()), dropUnitFile(d.reloadService()),
+		os.RemoveAll(setup.KeeperDir(d.Database)), setAside(d.Keeper.DataDir))
 }
 
 // checkReleased refuses to take a member from an estate that may still fail over, or whose newest data is elsewhere.
