@@ -61,10 +61,13 @@ func (e *estate) knowsCertificates() {
 }
 
 // newSigningShop returns a shop with one server that signs certificates, valid for the given time.
-func newSigningShop(t *testing.T, validity time.Duration) *shop {
+func newSigningShop(t *testing.T, validity time.Duration, changes ...func(*Signing)) *shop {
 	t.Helper()
 	e := layEstate(t, 1)
 	e.configs[0].Signing, e.configs[0].Listen.Join = e.signing(validity), loopback.Address(t)
+	for _, change := range changes {
+		change(e.configs[0].Signing)
+	}
 	e.start(0)
 	e.leader()
 	e.knowsCertificates()

@@ -29,9 +29,9 @@ import (
 )
 
 // newRelayedSite returns a site with a relay, whose server signs certificates.
-func newRelayedSite(t *testing.T) *shopSite {
+func newRelayedSite(t *testing.T, renewsWorkloads bool) *shopSite {
 	t.Helper()
-	s := newSigningShop(t, 30*time.Minute)
+	s := newSigningShop(t, 30*time.Minute, func(s *Signing) { s.Workloads = renewsWorkloads })
 	create(t, s.api.Clusters(), clusterIn("s1", "s1"))
 	p := s.newShopSite("s1")
 	p.startRelay()
@@ -67,7 +67,7 @@ func loaded(t *testing.T, files identity.Files) *identity.Source {
 
 func TestAWorkloadRenewsItsCertificateThroughARelay(t *testing.T) {
 	t.Parallel()
-	p := newRelayedSite(t)
+	p := newRelayedSite(t, true)
 	life := scaled(6 * time.Second).Round(time.Second)
 	given, dataDir := workloadFiles(t, p.authority, "cell/shop.s1", ca.Request{Hosts: []string{"shop.test"}, Validity: life}), t.TempDir()
 
@@ -137,7 +137,7 @@ func TestAnAgentAndARelayRenewCertificatesThatWereMadeElsewhere(t *testing.T) {
 
 func TestARenewalNeedsTheKeyOfAValidWorkload(t *testing.T) {
 	t.Parallel()
-	p := newRelayedSite(t)
+	p := newRelayedSite(t, true)
 	hour := ca.Request{Validity: time.Hour}
 	caller := loaded(t, workloadFiles(t, p.authority, "cell/shop.s1", hour))
 	relay := identitypb.NewWorkloadRenewalClient(p.dialRelay(caller))
@@ -182,9 +182,28 @@ func TestARenewalNeedsTheKeyOfAValidWorkload(t *testing.T) {
 	}
 }
 
+func TestServersRenewNoWorkloadUnlessTheyAreSetTo(t *testing.T) {
+	t.Parallel()
+	p := newRelayedSite(t, false)
+	caller := loaded(t, workloadFiles(t, p.authority, "cell/shop.s1", ca.Request{Validity: time.Hour}))
+	relay := identitypb.NewWorkloadRenewalClient(p.dialRelay(caller))
+
+	r := &identitypb.WorkloadRenewRequest{Request: certificateRequest(t)}
+	var err error
+	r.Certificate, r.Signature, err = caller.SignRenewal(r.Request)
+	check(t, err)
+
+	comes(t, "the refusal", func() error {
+		if _, err := relay.Renew(t.Context(), r); !strings.Contains(fmt.Sprint(err), "set signing.workloads") {
+			return errors.Join(errors.New("it is not refused for the setting"), err)
+		}
+		return nil
+	})
+}
+
 func TestASignerNearItsEndDoesNotShortenLaterRenewals(t *testing.T) {
 	t.Parallel()
-	p := newRelayedSite(t)
+	p := newRelayedSite(t, true)
 	old, err := p.authority.Intermediate("old signer", 5*time.Minute)
 	check(t, err)
 	files := workloadFiles(t, p.authority, "unused", ca.Request{Validity: time.Minute}) // only its CA file stays
