@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -253,7 +254,7 @@ func TestAWebSocketPassesAndEndsInAFreeze(t *testing.T) {
 	}
 
 	w.freeze()
-	if err := websocket.Message.Receive(conn, &got); err != io.EOF {
+	if err := websocket.Message.Receive(conn, &got); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v, want the end", err)
 	}
 	eventually(t, "east is drained", w.drained)
@@ -420,7 +421,8 @@ func (u *unit) agent() (address string, await func(state string)) {
 		last.Store(instance.State)
 	})
 	address = loopback.Address(u)
-	go server.ServeTLS(loopback.Listen(u, address), "", "")
+	listener := loopback.Listen(u, address)
+	go func() { _ = server.ServeTLS(listener, "", "") }() // it ends with the test
 	u.Cleanup(func() { _ = server.Close() })
 
 	return address, func(state string) {

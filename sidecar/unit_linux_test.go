@@ -90,7 +90,8 @@ func newUnit(t *testing.T) *unit {
 	server := grpc.NewServer(identity.ServerOptions(own.ServerCredentials(identity.RoleWorkload))...)
 	permitpb.RegisterPermitsServer(server, permits)
 	leasepb.RegisterLeasesServer(server, u)
-	go server.Serve(loopback.Listen(t, address))
+	listener := loopback.Listen(t, address)
+	go func() { _ = server.Serve(listener) }() // it ends with the test
 	t.Cleanup(server.Stop)
 	return u
 }

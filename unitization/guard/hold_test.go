@@ -268,7 +268,7 @@ func TestAClosedConnectionEndsTheWait(t *testing.T) {
 	defer leave()
 	r, _ := http.NewRequestWithContext(ctx, http.MethodPost, server.URL, strings.NewReader("hello"))
 	r.Header.Set(HeaderShard, "7")
-	go server.Client().Do(r)
+	go func() { _, _ = server.Client().Do(r) }() // the test cancels it
 	eventually(t, "the request waits", func() bool { return h.Held() == 1 })
 
 	leave()

@@ -181,7 +181,8 @@ func (p *runProgress) showPrograms(r *v1alpha1.Recovery, now time.Time) {
 	}
 
 	const noStep = ""
-	if p.shown[noStep] != text {
+	// A program that crashes again and again changes the message every second.
+	if p.shown[noStep] == "" || p.shown[noStep] != text && now.Sub(p.printed) >= quietPatience {
 		p.line(now, text)
 		p.shown[noStep], p.printed = text, now
 	}
