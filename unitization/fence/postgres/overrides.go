@@ -56,10 +56,10 @@ func (d *Driver) dropOverrides(ctx context.Context) error {
 		return slices.DeleteFunc(all, func(line string) bool { return line == serializable || line == readsMarker || line == noDelay })
 	})
 	d.editing.Unlock()
-	if err == nil && changed {
-		err = d.exec(ctx, self, "SELECT pg_reload_conf()")
+	if err == nil && !changed {
+		err = d.ask(ctx, "SELECT "+refusesReads, &changed) // an interrupted step may have edited the file
 	}
-	if err != nil {
+	if err != nil || !changed {
 		return err
 	}
 	return d.reload(ctx, autoConf, "NOT "+refusesReads)
@@ -84,16 +84,20 @@ func hasValue(name, value string) string {
 	return "current_setting('" + name + "') = E" + quoted(value)
 }
 
-// reload makes the server read its configuration unless an SQL condition holds, and waits until it holds. what names the change in errors.
+// reload makes the server read its configuration, and waits until an SQL condition holds. what names the change in errors.
+//
+// It signals even if the condition seems to hold. A session that was idle during an earlier reload reads the files only before its next
+// command, and so may have a value that the rest of the server has not seen.
 func (d *Driver) reload(ctx context.Context, what, condition string) error {
-	var began time.Time
+	if err := d.exec(ctx, self, "SELECT pg_reload_conf()"); err != nil {
+		return err
+	}
+
+	began := time.Now()
 	return poll(ctx, func() (holds bool, err error) {
-		switch err = d.ask(ctx, "SELECT "+condition, &holds); {
-		case err != nil || holds:
-		case began.IsZero():
-			began, err = time.Now(), d.exec(ctx, self, "SELECT pg_reload_conf()")
-		case time.Since(began) > reloadLimit:
-			err = fmt.Errorf("the server doesn't apply %s: remove the parameter from the server's command, and correct the errors that its log shows for the reload", what)
+		if err = d.ask(ctx, "SELECT "+condition, &holds); err == nil && !holds && time.Since(began) > reloadLimit {
+			err = fmt.Errorf("the server doesn't apply %s: remove the parameter from the server's command, "+
+				"and correct the errors that its log shows for the reload", what)
 		}
 		return holds, err
 	})
