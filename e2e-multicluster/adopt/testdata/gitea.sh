@@ -71,7 +71,7 @@ active)
 	as_git=(runuser -u git -- gitea --config /etc/gitea/app.ini)
 	"${as_git[@]}" migrate
 	"${as_git[@]}" admin user create --admin --username tester --password only-for-tests --email tester@example.com --must-change-password=false
-	"${as_git[@]}" admin user generate-access-token --username tester --scopes all --raw >/root/token
+	"${as_git[@]}" admin user generate-access-token --username tester --scopes all --raw >~/token
 	systemctl enable --now gitea
 	;;
 passive) gitea ;;
