@@ -97,7 +97,7 @@ type renewalForwarder struct {
 	*forwarder
 }
 
-// Renew passes a workload's request on. The server checks who has signed it.
+// Renew forwards a workload's request to a server, which checks its signature.
 func (f renewalForwarder) Renew(ctx context.Context, request *identitypb.WorkloadRenewRequest) (*identitypb.CertificateResponse, error) {
 	caller, err := identity.Caller(ctx)
 	if err != nil {

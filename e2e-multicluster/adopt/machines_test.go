@@ -102,7 +102,7 @@ func (l *lab) link(machine, program, path string) error {
 	return exec.Command("install", program, filepath.Join(root, path)).Run()
 }
 
-// cgroup returns the machine's own cgroup, below that of this process.
+// cgroup returns the path of a machine's cgroup, which is inside the test's own.
 func (l *lab) cgroup(machine string) string {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	must(l.t, err)

@@ -19,7 +19,7 @@ type File struct {
 	Gateway      Gateway                `json:"gateway,omitzero"`
 	// FirstPort is the first of the ports that Pentad's own processes use. The default is 7400.
 	FirstPort int `json:"firstPort,omitempty"`
-	// RoundTrip is the longest round trip between regions. The default is that of a server.
+	// RoundTrip is the longest round trip between regions. The default is 100 ms.
 	RoundTrip *metav1.Duration `json:"roundTrip,omitempty"`
 }
 

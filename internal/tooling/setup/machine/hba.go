@@ -23,7 +23,7 @@ var continuation = regexp.MustCompile(`\\\r*(\n|$)`)
 
 // hbaRule is a line of pg_hba.conf for TCP. See https://www.postgresql.org/docs/15/auth-pg-hba-conf.html.
 type hbaRule struct {
-	// who has the type, the databases and the users, and how the method and its options.
+	// The field who holds the type, databases and users. The field how holds the method and its options.
 	who, how []string
 	// everywhere is true for the address all. network is invalid for that, and for a host's name.
 	everywhere bool
