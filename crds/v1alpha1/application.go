@@ -38,6 +38,10 @@ type ApplicationSpec struct {
 	// placement selects the clusters. Absent: the application runs nowhere.
 	// +optional
 	Placement *ClusterSelector `json:"placement,omitempty"`
+	// perCell renders each workload once for each cell of a cluster, with the unit in its name, labels and environment. It needs a placement by
+	// units. A workload with the annotation pentad.dev/inject is always rendered that way.
+	// +optional
+	PerCell bool `json:"perCell,omitempty"`
 	// division makes the replicas of each workload a total for the estate. Absent: each cluster runs that many.
 	// +optional
 	Division *Division `json:"division,omitempty"`
@@ -147,7 +151,7 @@ type ScheduledShares struct {
 
 // Override changes resources for some clusters.
 type Override struct {
-	// in selects the clusters.
+	// in selects the clusters. For a workload that is rendered for each cell, unitization, units and cells select among those cells.
 	In ClusterSelector `json:"in"`
 	// target selects at least one of the resources.
 	Target ResourceSelector `json:"target"`

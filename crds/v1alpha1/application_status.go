@@ -176,6 +176,9 @@ type Variant struct {
 	// +optional
 	// +listType=atomic
 	Scales []Scale `json:"scales,omitempty"`
+	// site describes the cluster and its cells. Absent: the release doesn't depend on them.
+	// +optional
+	Site *Site `json:"site,omitempty"`
 }
 
 // Scale is the size of a workload.
@@ -193,6 +196,9 @@ type Scale struct {
 	// full says that the cluster has no room for the share that a schedule gives it.
 	// +optional
 	Full bool `json:"full,omitempty"`
+	// reserved is the lowest number of replicas during a move, for a workload whose autoscaler isn't part of the application.
+	// +optional
+	Reserved int32 `json:"reserved,omitempty"`
 }
 
 // The subresources of an Application to which operators post an ApplicationDecision.

@@ -40,6 +40,7 @@ func ValidateApplication(app *Application) field.ErrorList {
 	errs := slices.Concat(
 		validateMeta(app, apivalidation.NameIsDNSLabel),
 		validateContent(path, spec),
+		validatePerCell(path.Child("perCell"), spec),
 		validateDivision(path.Child("division"), spec.Division),
 		validateItems(rollout.Child("steps"), spec.Rollout.Steps, maxStages, validateRolloutStep),
 		validateShiftChecks(rollout.Child("checks"), spec.Rollout.Checks),

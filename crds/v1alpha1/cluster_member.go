@@ -78,8 +78,13 @@ type ClusterWorkload struct {
 	ServiceAccount string `json:"serviceAccount"`
 	// names are the names for which the pods may get certificates: cell/UNIT.CENTER or store/STORE.CENTER, with the cluster's own
 	// center.
+	// +optional
 	// +listType=set
-	Names []string `json:"names"`
+	Names []string `json:"names,omitempty"`
+	// unitizations gives the pods the names of all cells that these Unitizations have in this cluster.
+	// +optional
+	// +listType=set
+	Unitizations []string `json:"unitizations,omitempty"`
 }
 
 // ClusterGateway is an address at which clusters of other networks reach this one.
@@ -222,9 +227,12 @@ func validateWorkloads(path *field.Path, workloads []ClusterWorkload, center str
 			seen[key] = true
 		}
 		names := at.Child("names")
-		if len(w.Names) == 0 {
-			errs = append(errs, field.Required(names, "must name at least one cell or member of a store, as cell/a.hz-a"))
+		if len(w.Names) == 0 && len(w.Unitizations) == 0 {
+			errs = append(errs, field.Required(names, "must name at least one cell or member of a store, as cell/a.hz-a, or set unitizations"))
 		}
+		errs = append(errs, validateItems(at.Child("unitizations"), w.Unitizations, MaxWorkloadNames, func(at *field.Path, name string) field.ErrorList {
+			return validateSubdomain(at, name, "users")
+		})...)
 		if n := len(w.Names); n > MaxWorkloadNames {
 			errs = append(errs, field.TooMany(names, n, MaxWorkloadNames))
 			continue

@@ -54,7 +54,7 @@ type EstateSpec struct {
 	// withdrawals limits how many clusters may be withdrawn because they are silent.
 	// +optional
 	Withdrawals Withdrawals `json:"withdrawals,omitempty"`
-	// workloads describes the custom workloads of Applications.
+	// workloads describes the custom workloads of Applications, and the containers that Pentad injects.
 	// +optional
 	Workloads *EstateWorkloads `json:"workloads,omitempty"`
 	// members gives groups their roles for all objects. pentad:admins and pentad:viewers always have theirs.
@@ -67,12 +67,19 @@ type EstateSpec struct {
 	Approvals *map[string]int32 `json:"approvals,omitempty"`
 }
 
-// EstateWorkloads describes the custom workloads of Applications.
+// EstateWorkloads describes the custom workloads of Applications, and the containers that Pentad injects.
 type EstateWorkloads struct {
 	// kinds are the kinds whose replicas Pentad divides, beside those of Kubernetes itself.
 	// +optional
 	// +listType=atomic
 	Kinds []WorkloadKind `json:"kinds,omitempty"`
+	// sidecarImage is the image of Pentad for pods with the annotation pentad.dev/inject. A change makes a new Release of each Application
+	// that has such pods.
+	// +optional
+	SidecarImage string `json:"sidecarImage,omitempty"`
+	// envoyImage is the image of Envoy for those of these pods that need it.
+	// +optional
+	EnvoyImage string `json:"envoyImage,omitempty"`
 }
 
 // Withdrawals says whether the endpoints of clusters are withdrawn that were silent for their onSilence.keepFor, and for how many
@@ -196,6 +203,8 @@ func ValidateEstate(estate *Estate) field.ErrorList {
 	}
 	if w := estate.Spec.Workloads; w != nil {
 		errs = append(errs, validateWorkloadKinds(field.NewPath("spec", "workloads", "kinds"), w.Kinds)...)
+		errs = append(errs, validateImage(field.NewPath("spec", "workloads", "sidecarImage"), w.SidecarImage)...)
+		errs = append(errs, validateImage(field.NewPath("spec", "workloads", "envoyImage"), w.EnvoyImage)...)
 	}
 	return append(errs, validateEstateControl(field.NewPath("spec"), &estate.Spec)...)
 }

@@ -77,12 +77,20 @@ var lateFields = map[string][]lateField{
 			return slices.ContainsFunc(o.(*TrafficShift).Spec.Checks, func(c ShiftCheck) bool { return c.MaxMeanLatency != nil })
 		}},
 	},
+	KindApplication: {
+		{CellsLevel, "spec.perCell", func(o Object) bool { return o.(*Application).Spec.PerCell }},
+	},
 	KindEstate: {
+		{CellsLevel, "spec.workloads.sidecarImage", func(o Object) bool { w := o.(*Estate).Spec.Workloads; return w != nil && w.SidecarImage != "" }},
+		{CellsLevel, "spec.workloads.envoyImage", func(o Object) bool { w := o.(*Estate).Spec.Workloads; return w != nil && w.EnvoyImage != "" }},
 		{5, "spec.members", func(o Object) bool { return o.(*Estate).Spec.Members != nil }},
 		{5, "spec.approvals", func(o Object) bool { return o.(*Estate).Spec.Approvals != nil }},
 		{5, "spec.workloads", func(o Object) bool { return o.(*Estate).Spec.Workloads != nil }},
 	},
 	KindCluster: {
+		{CellsLevel, "spec.workloads[].unitizations", func(o Object) bool {
+			return slices.ContainsFunc(o.(*Cluster).Spec.Workloads, func(w ClusterWorkload) bool { return len(w.Unitizations) > 0 })
+		}},
 		{5, "spec.gatewayTLS", func(o Object) bool { return o.(*Cluster).Spec.GatewayTLS != nil }},
 		{5, "spec.serviceAccounts", func(o Object) bool { return o.(*Cluster).Spec.ServiceAccounts != nil }},
 		{4, "spec.type: Kubernetes", func(o Object) bool { return o.(*Cluster).Spec.Type == ClusterKubernetes }},

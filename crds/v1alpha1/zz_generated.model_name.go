@@ -886,6 +886,16 @@ func (in ShiftedShards) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Site) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.Site"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SiteCell) OpenAPIModelName() string {
+	return "dev.pentad.v1alpha1.SiteCell"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in StepState) OpenAPIModelName() string {
 	return "dev.pentad.v1alpha1.StepState"
 }

@@ -267,6 +267,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ShiftStep{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_ShiftStep(ref),
 		v1alpha1.ShiftedService{}.OpenAPIModelName():                     schema_pentaddev_pentad_crds_v1alpha1_ShiftedService(ref),
 		v1alpha1.ShiftedShards{}.OpenAPIModelName():                      schema_pentaddev_pentad_crds_v1alpha1_ShiftedShards(ref),
+		v1alpha1.Site{}.OpenAPIModelName():                               schema_pentaddev_pentad_crds_v1alpha1_Site(ref),
+		v1alpha1.SiteCell{}.OpenAPIModelName():                           schema_pentaddev_pentad_crds_v1alpha1_SiteCell(ref),
 		v1alpha1.StepState{}.OpenAPIModelName():                          schema_pentaddev_pentad_crds_v1alpha1_StepState(ref),
 		v1alpha1.StepStatus{}.OpenAPIModelName():                         schema_pentaddev_pentad_crds_v1alpha1_StepStatus(ref),
 		v1alpha1.Store{}.OpenAPIModelName():                              schema_pentaddev_pentad_crds_v1alpha1_Store(ref),
@@ -4485,6 +4487,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_ApplicationSpec(ref common.ReferenceC
 							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
 						},
 					},
+					"perCell": {
+						SchemaProps: spec.SchemaProps{
+							Description: "perCell renders each workload once for each cell of a cluster, with the unit in its name, labels and environment. It needs a placement by units. A workload with the annotation pentad.dev/inject is always rendered that way.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"division": {
 						SchemaProps: spec.SchemaProps{
 							Description: "division makes the replicas of each workload a total for the estate. Absent: each cluster runs that many.",
@@ -6158,8 +6167,27 @@ func schema_pentaddev_pentad_crds_v1alpha1_ClusterWorkload(ref common.ReferenceC
 							},
 						},
 					},
+					"unitizations": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "set",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "unitizations gives the pods the names of all cells that these Unitizations have in this cluster.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 				},
-				Required: []string{"namespace", "serviceAccount", "names"},
+				Required: []string{"namespace", "serviceAccount"},
 			},
 		},
 	}
@@ -7076,7 +7104,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateSpec(ref common.ReferenceCallba
 					},
 					"workloads": {
 						SchemaProps: spec.SchemaProps{
-							Description: "workloads describes the custom workloads of Applications.",
+							Description: "workloads describes the custom workloads of Applications, and the containers that Pentad injects.",
 							Ref:         ref(v1alpha1.EstateWorkloads{}.OpenAPIModelName()),
 						},
 					},
@@ -7189,7 +7217,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateWorkloads(ref common.ReferenceC
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "EstateWorkloads describes the custom workloads of Applications.",
+				Description: "EstateWorkloads describes the custom workloads of Applications, and the containers that Pentad injects.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"kinds": {
@@ -7208,6 +7236,20 @@ func schema_pentaddev_pentad_crds_v1alpha1_EstateWorkloads(ref common.ReferenceC
 									},
 								},
 							},
+						},
+					},
+					"sidecarImage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "sidecarImage is the image of Pentad for pods with the annotation pentad.dev/inject. A change makes a new Release of each Application that has such pods.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"envoyImage": {
+						SchemaProps: spec.SchemaProps{
+							Description: "envoyImage is the image of Envoy for those of these pods that need it.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 				},
@@ -8686,7 +8728,7 @@ func schema_pentaddev_pentad_crds_v1alpha1_Override(ref common.ReferenceCallback
 				Properties: map[string]spec.Schema{
 					"in": {
 						SchemaProps: spec.SchemaProps{
-							Description: "in selects the clusters.",
+							Description: "in selects the clusters. For a workload that is rendered for each cell, unitization, units and cells select among those cells.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.ClusterSelector{}.OpenAPIModelName()),
 						},
@@ -12223,6 +12265,13 @@ func schema_pentaddev_pentad_crds_v1alpha1_Scale(ref common.ReferenceCallback) c
 							Format:      "",
 						},
 					},
+					"reserved": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reserved is the lowest number of replicas during a move, for a workload whose autoscaler isn't part of the application.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 				},
 				Required: []string{"workload", "replicas"},
 			},
@@ -13508,6 +13557,146 @@ func schema_pentaddev_pentad_crds_v1alpha1_ShiftedShards(ref common.ReferenceCal
 						},
 					},
 				},
+			},
+		},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_Site(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Site is the cluster that gets a Variant.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"cluster": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cluster is the name of the Cluster.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"region": {
+						SchemaProps: spec.SchemaProps{
+							Description: "region is its region.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"center": {
+						SchemaProps: spec.SchemaProps{
+							Description: "center is its center.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"cells": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "cells are the application's cells in that cluster, sorted by unit.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.SiteCell{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"cluster", "region", "center"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SiteCell{}.OpenAPIModelName()},
+	}
+}
+
+func schema_pentaddev_pentad_crds_v1alpha1_SiteCell(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SiteCell is a cell in a Site.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"unit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "unit is the cell's unit.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"unitization": {
+						SchemaProps: spec.SchemaProps{
+							Description: "unitization is the Unitization of that unit.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"stores": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "stores are the Stores of that unit.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"overrides": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "overrides has the indexes of the release's overrides that apply to this cell's workloads.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"integer"},
+										Format: "int32",
+									},
+								},
+							},
+						},
+					},
+					"active": {
+						SchemaProps: spec.SchemaProps{
+							Description: "active says that the cell serves shards, so workloads with \"pentad.dev/run: active\" run in it.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"chosen": {
+						SchemaProps: spec.SchemaProps{
+							Description: "chosen says that this cluster runs the unit's workloads with \"pentad.dev/run: single\".",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"unit", "unitization"},
 			},
 		},
 	}
@@ -16588,11 +16777,17 @@ func schema_pentaddev_pentad_crds_v1alpha1_Variant(ref common.ReferenceCallback)
 							},
 						},
 					},
+					"site": {
+						SchemaProps: spec.SchemaProps{
+							Description: "site describes the cluster and its cells. Absent: the release doesn't depend on them.",
+							Ref:         ref(v1alpha1.Site{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Scale{}.OpenAPIModelName()},
+			v1alpha1.Scale{}.OpenAPIModelName(), v1alpha1.Site{}.OpenAPIModelName()},
 	}
 }
 

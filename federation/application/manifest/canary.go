@@ -28,7 +28,7 @@ var prerequisites = []string{
 
 // Canary returns the objects that run the release next beside the release stable. It changes neither. These are:
 //
-//   - a copy of each Deployment on the track canary, unless the strategy Recreate forbids two versions at once;
+//   - a copy of each Deployment on the track canary, unless the strategy Recreate or RunSingle forbids two versions at once;
 //   - a copy of each ConfigMap of next that their pods name;
 //   - the prerequisites that stable lacks, under their own names.
 //
@@ -46,7 +46,7 @@ func Canary(stable, next []*unstructured.Unstructured) []*unstructured.Unstructu
 	for _, o := range next {
 		kind := o.GroupVersionKind().GroupKind().String()
 		strategy, _, _ := unstructured.NestedString(o.Object, "spec", "strategy", "type")
-		if kind == "Deployment.apps" && strategy != "Recreate" {
+		if kind == "Deployment.apps" && strategy != "Recreate" && RunOf(o) != RunSingle {
 			c.deployment(o, autoscalers[ID(o)])
 		} else if !c.running[placedID(o)] && slices.Contains(prerequisites, kind) {
 			c.out = append(c.out, o.DeepCopy())

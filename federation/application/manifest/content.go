@@ -33,9 +33,46 @@ type Content struct {
 	Overrides []v1alpha1.Override `json:"overrides,omitempty"`
 	// Kinds has the Estate's workload kinds that occur in Resources.
 	Kinds []v1alpha1.WorkloadKind `json:"kinds,omitempty"`
+	// Cells is set if the objects depend on the cells of their cluster. Releases from before level 6 never have it.
+	Cells *Cells `json:"cells,omitempty"`
 }
 
-// New returns the content of a spec, and shares memory with it. It keeps only the kinds in use, so that a change of another kind makes no release.
+// Cells has what a Release needs to render objects for cells.
+type Cells struct {
+	// All is spec.perCell.
+	All bool `json:"all,omitempty"`
+	// SidecarImage and EnvoyImage are those of the Estate. They are empty unless a workload is injected.
+	SidecarImage string `json:"sidecarImage,omitempty"`
+	EnvoyImage   string `json:"envoyImage,omitempty"`
+}
+
+// Of returns the content of an Application's spec, as its next Release would have it.
+func Of(app *v1alpha1.Application, lookup v1alpha1.Lookup) Content {
+	c := New(&app.Spec, v1alpha1.WorkloadKinds(lookup))
+	if level := v1alpha1.EstateLevel(lookup); level > 0 && level < v1alpha1.CellsLevel { // clients don't know the level
+		return c
+	}
+
+	uses := c.uses()
+	if app.Spec.PerCell || uses.annotations {
+		c.Cells = &Cells{All: app.Spec.PerCell}
+		if uses.injection {
+			c.Cells.SidecarImage, c.Cells.EnvoyImage = v1alpha1.InjectedImages(lookup)
+		}
+		return c
+	}
+
+	// The default for CronJobs alone makes no new release: an upgrade of Pentad must not change what runs.
+	if where := app.Spec.Placement; uses.cronJobs && where != nil && where.HasUnits() {
+		if digest := c.Digest(); digest != app.Status.Release.Digest && digest != app.Status.LastGood.Digest {
+			c.Cells = &Cells{}
+		}
+	}
+	return c
+}
+
+// New returns the content of a spec without Cells, and shares memory with it. It keeps only the kinds in use, so that a change of another kind makes
+// no release.
 func New(spec *v1alpha1.ApplicationSpec, kinds []v1alpha1.WorkloadKind) Content {
 	c := Content{Resources: spec.Resources, Overrides: spec.Overrides}
 	if len(kinds) == 0 {

@@ -39,29 +39,37 @@ func SecretValues(object *unstructured.Unstructured) string {
 
 // PodSpecs returns the spec of a Pod, or those of an object's pod templates. They are parts of the object, not copies. In any kind, a pod template
 // is a field whose name ends in "template" and that has a list at spec.containers.
-func PodSpecs(object *unstructured.Unstructured) []map[string]any {
+func PodSpecs(object *unstructured.Unstructured) (specs []map[string]any) {
+	for _, template := range PodTemplates(object) {
+		specs = append(specs, template["spec"].(map[string]any))
+	}
+	return specs
+}
+
+// PodTemplates is like PodSpecs, but returns the maps that have the specs and the pods' metadata.
+func PodTemplates(object *unstructured.Unstructured) []map[string]any {
 	switch object.GroupVersionKind().GroupKind().String() {
 	case "Pod":
-		return podSpecs("template", object.Object)
+		return podTemplates("template", object.Object)
 	case "CustomResourceDefinition.apiextensions.k8s.io":
 		return nil
 	}
-	return podSpecs("spec", object.Object["spec"])
+	return podTemplates("spec", object.Object["spec"])
 }
 
-func podSpecs(field string, value any) (found []map[string]any) {
+func podTemplates(field string, value any) (found []map[string]any) {
 	switch value := value.(type) {
 	case map[string]any:
 		spec, _ := value["spec"].(map[string]any)
 		if _, ok := spec["containers"].([]any); ok && strings.HasSuffix(strings.ToLower(field), "template") {
-			return []map[string]any{spec}
+			return []map[string]any{value}
 		}
 		for _, key := range slices.Sorted(maps.Keys(value)) {
-			found = append(found, podSpecs(key, value[key])...)
+			found = append(found, podTemplates(key, value[key])...)
 		}
 	case []any:
 		for _, item := range value {
-			found = append(found, podSpecs(field, item)...)
+			found = append(found, podTemplates(field, item)...)
 		}
 	}
 	return found

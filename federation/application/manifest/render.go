@@ -25,7 +25,26 @@ const (
 //
 // A scale sets the workload's replicas, and the minimum and maximum of its autoscaler. With no replicas, the autoscaler is left out.
 // A scale for a workload that the content doesn't have is ignored.
+//
+// With Content.Cells and a site, some workloads are replaced by a copy for each cell, and those whose turn it isn't are stopped or left out.
 func (c Content) Render(v v1alpha1.Variant) ([]*unstructured.Unstructured, error) {
+	objects, err := c.patched(v.Overrides)
+	if err != nil {
+		return nil, err
+	}
+	if c.Cells == nil || v.Site == nil {
+		return c.resize(objects, v.Scales)
+	}
+
+	if objects, err = c.atSite(objects, v.Site); err != nil {
+		return nil, err
+	}
+	objects, stopped := c.takeTurns(objects, v.Site)
+	return c.resize(objects, append(stopped, v.Scales...))
+}
+
+// patched returns an object for each resource, with some overrides.
+func (c Content) patched(overrides []int32) ([]*unstructured.Unstructured, error) {
 	r := rendering{content: c}
 	seen := map[string]int{}
 	for i, resource := range c.Resources {
@@ -41,7 +60,7 @@ func (c Content) Render(v v1alpha1.Variant) ([]*unstructured.Unstructured, error
 		r.objects, r.ids, r.texts = append(r.objects, object), append(r.ids, id), append(r.texts, resource.Raw)
 		r.size += len(resource.Raw)
 	}
-	for _, i := range v.Overrides {
+	for _, i := range overrides {
 		if i < 0 || int(i) >= len(c.Overrides) {
 			return nil, fmt.Errorf("spec.overrides[%d] doesn't exist: the release has %d overrides", i, len(c.Overrides))
 		}
@@ -49,7 +68,7 @@ func (c Content) Render(v v1alpha1.Variant) ([]*unstructured.Unstructured, error
 			return nil, fmt.Errorf("spec.overrides[%d]: %w", i, err)
 		}
 	}
-	return c.resize(r.objects, v.Scales)
+	return r.objects, nil
 }
 
 // object parses and checks a resource, before or after a patch.
@@ -69,6 +88,11 @@ func (c Content) object(text []byte) (*unstructured.Unstructured, error) {
 			object.SetNamespace(metav1.NamespaceDefault)
 		}
 		if _, err := replicasAt(object, path); err != nil {
+			return nil, fmt.Errorf("%s: %w", ID(object), err)
+		}
+	}
+	if c.Cells != nil {
+		if err := c.checkAnnotations(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", ID(object), err)
 		}
 	}
@@ -115,6 +139,9 @@ func (r *rendering) override(o v1alpha1.Override) error {
 		}
 		if ID(object) != id {
 			return fmt.Errorf("the patch turns %s into %s; it must keep group, kind, metadata.namespace and metadata.name", id, ID(object))
+		}
+		if key := changedAnnotation(r.objects[i], object); key != "" && r.content.Cells != nil {
+			return fmt.Errorf("the patch changes the annotation %s of %s; set it in the resource, because all clusters must agree on it", key, id)
 		}
 		r.objects[i], r.texts[i] = object, text
 	}
