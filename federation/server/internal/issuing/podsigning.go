@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -24,6 +25,8 @@ const (
 	PodValidity = 24 * time.Hour
 	// podsPerSecond limits how many certificates a server signs for pods, and podsAtOnce a burst.
 	podsPerSecond, podsAtOnce = 200, 1000
+	// cellPrefix begins the name in the certificate of a cell's workload.
+	cellPrefix = "cell/"
 )
 
 // podSigning issues certificates for pods, when the agent of their cluster has checked their tokens. They are not recorded in the log:
@@ -71,7 +74,7 @@ func (s *podSigning) sign(ctx context.Context, cluster string, request *identity
 	if declared == nil {
 		return "", nil, fmt.Errorf("%w: cluster %s is not declared", replica.ErrRefused, cluster)
 	}
-	name, err := podName(declared, request)
+	name, err := podName(declared, s.Machine.View().Lookup(), request)
 	if err != nil {
 		return "", nil, fmt.Errorf("%w: %w", replica.ErrRefused, err)
 	}
@@ -101,7 +104,7 @@ func (s *issuer) declared(cluster string) *v1alpha1.Cluster {
 
 // podName returns the name that a pod gets in its certificate. Names with rights are only for the ServiceAccounts that the Cluster gives
 // them to.
-func podName(cluster *v1alpha1.Cluster, r *identitypb.PodRequest) (string, error) {
+func podName(cluster *v1alpha1.Cluster, lookup v1alpha1.Lookup, r *identitypb.PodRequest) (string, error) {
 	namespace, account := r.GetNamespace(), r.GetServiceAccount()
 	switch {
 	case cluster.Spec.Type != v1alpha1.ClusterKubernetes:
@@ -115,11 +118,43 @@ func podName(cluster *v1alpha1.Cluster, r *identitypb.PodRequest) (string, error
 	if r.GetName() == "" || r.GetName() == own {
 		return own, nil
 	}
+
+	name := r.GetName()
+	unitization := unitizationWithCell(lookup, cluster.Name, name)
 	for _, w := range cluster.Spec.Workloads {
-		if w.Namespace == namespace && w.ServiceAccount == account && slices.Contains(w.Names, r.GetName()) {
-			return r.GetName(), nil
+		allowed := slices.Contains(w.Names, name) || unitization != "" && slices.Contains(w.Unitizations, unitization)
+		if w.Namespace == namespace && w.ServiceAccount == account && allowed {
+			return name, nil
 		}
 	}
-	return "", fmt.Errorf("name: ServiceAccount %s/%s may not have %.80q: spec.workloads of Cluster %s must give it that name",
-		namespace, account, r.GetName(), cluster.Name)
+
+	refusal := fmt.Sprintf("name: ServiceAccount %s/%s may not have %.80q", namespace, account, name)
+	switch {
+	case unitization != "":
+		return "", fmt.Errorf("%s: an admin must add {namespace: %s, serviceAccount: %s, unitizations: [%s]} to spec.workloads of Cluster %s",
+			refusal, namespace, account, unitization, cluster.Name)
+	case strings.HasPrefix(name, cellPrefix):
+		return "", fmt.Errorf("%s: no Unitization has that cell in cluster %s: declare the cell, check its center and its selector "+
+			"clusters, or add the name to spec.workloads of Cluster %s", refusal, cluster.Name, cluster.Name)
+	}
+	return "", fmt.Errorf("%s: spec.workloads of Cluster %s must give it that name", refusal, cluster.Name)
+}
+
+// unitizationWithCell returns the Unitization of the cell with a name such as cell/rz01.hz-a. It returns "" unless that cell includes
+// the cluster.
+func unitizationWithCell(lookup v1alpha1.Lookup, cluster, name string) (found string) {
+	cell, ok := strings.CutPrefix(name, cellPrefix)
+	if !ok {
+		return ""
+	}
+
+	for u := range lookup.Unitizations() {
+		selector := v1alpha1.ClusterSelector{Unitization: u.Name, Cells: []string{cell}}
+		selector.EachCell(lookup, func(_ *v1alpha1.Unit, _ string, clusters []string) {
+			if slices.Contains(clusters, cluster) {
+				found = u.Name
+			}
+		})
+	}
+	return found
 }
