@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model"
 )
 
@@ -71,7 +72,7 @@ func (o objects) labelsOf(s *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint)
 	return limitLabels(p.Labels, min(model.MaxEndpointLabels, labelsPerSlice/len(s.Endpoints))), true
 }
 
-// limitLabels returns labels of at most limit bytes. It keeps those of lanes and canaries, and then the shortest ones.
+// limitLabels returns labels of at most limit bytes. It keeps those of lanes, canaries and units, and then the shortest ones.
 func limitLabels(labels map[string]string, limit int) map[string]string {
 	size := func(key string) int { return len(key) + len(labels[key]) + labelOverhead }
 	total := 0
@@ -82,7 +83,7 @@ func limitLabels(labels map[string]string, limit int) map[string]string {
 		return labels
 	}
 	kept := map[string]string{}
-	for _, key := range []string{model.LabelLane, model.LabelTrack, model.LabelApplication} {
+	for _, key := range []string{model.LabelLane, model.LabelTrack, model.LabelApplication, v1alpha1.LabelUnit} {
 		if value, ok := labels[key]; ok {
 			kept[key], limit = value, limit-size(key)
 		}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clienttesting "k8s.io/client-go/testing"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/feed"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/process/suite"
@@ -80,9 +81,10 @@ func TestWithoutTheRightToListPodsNothingIsHandedOver(t *testing.T) {
 	}
 }
 
-func TestTooManyLabelsLoseTheLongestButNeverLaneOrTrack(t *testing.T) {
+func TestTooManyLabelsLoseTheLongestButNeverLaneTrackOrUnit(t *testing.T) {
 	suite.SingleThreaded(t)
 	many := map[string]string{model.LabelLane: strings.Repeat("l", 63), "version": "v1", model.LabelTrack: "canary", model.LabelApplication: "orders"}
+	many[v1alpha1.LabelUnit] = strings.Repeat("u", 63)
 	for i := range 200 {
 		many[fmt.Sprintf("label-%03d", i)] = "some-value"
 	}
@@ -105,6 +107,9 @@ func TestTooManyLabelsLoseTheLongestButNeverLaneOrTrack(t *testing.T) {
 		}
 		if got := decoded.Endpoints[0].GetDetails().GetLabels(); got[model.LabelLane] != many[model.LabelLane] || got["version"] != "v1" {
 			t.Errorf("one of %d endpoints has the labels %v", size, got)
+		}
+		if got := decoded.Endpoints[0].GetDetails().GetLabels()[v1alpha1.LabelUnit]; got != many[v1alpha1.LabelUnit] {
+			t.Errorf("one of %d endpoints has the unit %q", size, got)
 		}
 	}
 }

@@ -237,9 +237,17 @@ func (c *Catalog) cellOf(place cellPlace, clusters []ClusterEndpoints) *Cell {
 	return cell
 }
 
-// ofUnit returns the slices that name a unit or no unit.
+// ofUnit returns the slices with only the endpoints that have this unit or none.
 func (c *Catalog) ofUnit(all []*Slice, unit string) []*Slice {
-	return slices.DeleteFunc(slices.Clone(all), func(s *Slice) bool { return s.unit != "" && s.unit != unit && !c.broken.has(breakUnit) })
+	kept := slices.Clone(all)
+	if c.broken.has(breakUnit) {
+		return kept
+	}
+
+	for i, s := range kept {
+		kept[i] = s.inUnit(unit)
+	}
+	return slices.DeleteFunc(kept, func(s *Slice) bool { return s == nil })
 }
 
 // touchCells marks the services of every Unitization with a cell in a center as changed.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -8,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
@@ -109,8 +111,30 @@ func NewSlice(m *modelpb.EndpointSlice) (*Slice, error) {
 // Len returns the number of endpoints.
 func (s *Slice) Len() int { return len(s.endpoints) }
 
-// Unit returns the unit of the endpoints. If it is empty, they belong to every unit with a cell in this cluster.
+// Unit returns the unit that the record names for all its endpoints. If it is empty, each endpoint may have its own: see UnitOf.
 func (s *Slice) Unit() string { return s.unit }
+
+// UnitOf returns the unit of an endpoint of the slice: that of the record, or else the endpoint's label pentad.dev/unit. If it is
+// empty, the endpoint belongs to every unit with a cell in its cluster.
+func (s *Slice) UnitOf(details *modelpb.EndpointDetails) string {
+	return cmp.Or(s.unit, details.GetLabels()[v1alpha1.LabelUnit])
+}
+
+// inUnit returns the slice with the endpoints that have this unit or none. It returns s itself if all do, and nil if none does.
+func (s *Slice) inUnit(unit string) *Slice {
+	if s.unit != "" && s.unit != unit {
+		return nil
+	}
+	if s.unit != "" || s.details == nil {
+		return s
+	}
+
+	kept := s.only(func(i int) bool { return cmp.Or(s.UnitOf(s.details[i]), unit) == unit })
+	if kept.Len() == 0 {
+		return nil
+	}
+	return kept
+}
 
 // Origin returns the registries by which the endpoints came from other estates, the first one first. The caller must not change it.
 func (s *Slice) Origin() []string { return s.origin }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -184,5 +185,45 @@ func TestRulesAreThoseOfDeclaredUnitizations(t *testing.T) {
 	want := []string{"merchants x-user-id shops", "merchants x-user-id carts", "users x-user-id orders"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestALabelPutsAnEndpointIntoTheCellOfItsUnit(t *testing.T) {
+	pods := func(units ...string) feed.Change {
+		slice := &modelpb.EndpointSlice{Service: "orders", PortNames: []string{"grpc"}}
+		for i, unit := range units {
+			slice.Endpoints = append(slice.Endpoints, &modelpb.Endpoint{
+				Address: fmt.Sprint("10.0.0.", i+1), Ports: []uint32{9000},
+				Details: &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelUnit: unit}},
+			})
+		}
+		return feed.Change{Kind: model.KindEndpointSlice, Key: model.SliceKey("orders", "s"), Value: encode(slice)}
+	}
+	c := declared("a", "b")
+	c.Apply(feed.IntentID, batch(object(kindUnitization, "users", users("users", "orders")), owned("users", 1)))
+	c.Apply("b/vm", batch(service("orders", 1, port("grpc", 9000))))
+
+	for _, step := range []struct {
+		units []string
+		want  string
+	}{
+		{[]string{"users1", "users2"}, "users1.b=10.0.0.1 users2.b=10.0.0.2"},
+		{[]string{"users2", "users2"}, "users2.b=10.0.0.1 users2.b=10.0.0.2"},
+		{[]string{"", "users2"}, "users1.b=10.0.0.1 users2.b=10.0.0.1 users2.b=10.0.0.2"},
+		{[]string{"users1", "No_Unit"}, "users1.b=10.0.0.1"},
+	} {
+		c.Apply("b/vm", batch(pods(step.units...)))
+
+		var got []string
+		for _, cell := range mustService(t, c, "orders").Units.Cells {
+			for _, cluster := range cell.Clusters {
+				for e := range cluster.Endpoints("grpc") {
+					got = append(got, cell.Name+"="+e.Address.String())
+				}
+			}
+		}
+		if strings.Join(got, " ") != step.want {
+			t.Errorf("units %q: got %q, want %s", step.units, got, step.want)
+		}
 	}
 }

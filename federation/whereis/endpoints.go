@@ -53,7 +53,9 @@ func (s *service) endpointsOf(m *member, export catalog.Export) (all []*endpoint
 			none = none && served[name] == ""
 		}
 		for e, ports := range slice.Whole() {
-			one := &endpoint{of: m, Endpoint: e, unit: slice.Unit(), names: names, ports: ports, ambiguous: export.Ambiguous(e.Address)}
+			one := &endpoint{
+				of: m, Endpoint: e, unit: slice.UnitOf(e.Details), names: names, ports: ports, ambiguous: export.Ambiguous(e.Address),
+			}
 			if export.Bounds != nil {
 				one.refused = export.Bounds.Unused(s.name, e.Address)
 			}
