@@ -81,6 +81,8 @@ type Report struct {
 	Removed bool `json:"removed,omitempty"`
 	// Services has the names in the catalog of the application's Services.
 	Services []string `json:"services,omitempty"`
+	// Holds has the units whose single workloads may run in the cluster: it is chosen for them, or hasn't stopped them yet.
+	Holds []string `json:"holds,omitempty"`
 	// Round changes each time the agent has run the queries.
 	Round uint64 `json:"round,omitzero"`
 	// Results has an entry for each query.

@@ -68,6 +68,8 @@
 //   - Unitization.spec: hold. RecoveryPlan.spec and Recovery.status: otherState.
 //   - The command ChangeLease, for jobs that run once in a unit. Snapshots contain the leases.
 //   - Between processes: relays pass on the leases of jobs and the renewals of workloads' certificates.
+//   - Application.spec: perCell, and the annotations for cells in its resources. Releases with the field cells, and site in their orders.
+//   - Estate.spec.workloads: sidecarImage and envoyImage. Cluster.spec.workloads[]: unitizations.
 //   - Load reports: a relay's problems say in fields whether routes leave out a LoadTest or a TrafficShift.
 //
 // All new features of a release have the same, next level.

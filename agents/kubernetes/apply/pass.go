@@ -45,6 +45,7 @@ type release struct {
 	content        manifest.Content
 	objects        []*unstructured.Unstructured
 	configurations configurations
+	offTurn        []manifest.OffTurn
 }
 
 // pass returns the application's reports, and whether to look again later. It frees the slot that the caller has taken.
@@ -146,6 +147,7 @@ func (p *pass) deploy(report *application.Report) {
 		pulls, report.Pull = p.pull(p.order.Run.ReleaseRef, run)
 	}
 	p.pruneUnused(report, slices.Concat(run, canary), pulls)
+	report.Holds = p.holds(run)
 }
 
 // render returns the objects of a variant. They are shared between passes.
@@ -167,7 +169,12 @@ func (p *pass) render(v v1alpha1.Variant) (*release, error) {
 	if err != nil {
 		return nil, refused("%v", err)
 	}
+	if content.Cells != nil && (v.Site == nil || len(v.Site.Cells) == 0) {
+		return nil, refused("release %d is for cells, and the cluster has none of them: check spec.placement", v.Number)
+	}
+
 	p.releases[key] = newRelease(content, objects)
+	p.releases[key].offTurn, _ = content.OffTurn(v) // it renders the same objects
 	return p.releases[key], nil
 }
 

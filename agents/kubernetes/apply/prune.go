@@ -54,6 +54,8 @@ func (p *pass) pruneUnused(report *application.Report, objects, pulls []*object)
 		switch {
 		case used[o.id]:
 			return false
+		case p.isOffTurn(o): // another cluster waits for this
+			return true
 		case o.role == rolePull, o.role == roleCanary && p.order.Canary == nil && report.Run != nil:
 			return true
 		case o.role == roleRun && len(p.stuck) > 0, p.inventory.Objects[o.id].Left && report.Run != nil:
@@ -204,6 +206,9 @@ func (p *pass) orphan(o *object) error {
 func (p *pass) delete(o *object) error {
 	options := metav1.NewPreconditionDeleteOptions(string(o.live.GetUID()))
 	options.PropagationPolicy = new(metav1.DeletePropagationBackground) // by default, a Job leaves its pods behind
+	if p.isOffTurn(o) {
+		options.PropagationPolicy = new(metav1.DeletePropagationForeground) // it stays until its pods have ended
+	}
 	err := p.client(o).Delete(p.as(o.namespace), o.name, *options)
 	if err == nil && o.role != rolePull {
 		p.config.Log.Info("deleted an object", "application", p.app.name, "object", o.id)

@@ -42,11 +42,16 @@ func applicationRefusals(view intent.View, object, old v1alpha1.Object) field.Er
 		was = &v1alpha1.Application{}
 	}
 	lookup := view.Lookup()
-	content := manifest.New(&app.Spec, v1alpha1.WorkloadKinds(lookup))
+	content := manifest.Of(app, lookup)
 	if errs := slices.Concat(lostFields(&app.Spec, &was.Spec), tooLarge(app, content), noRoom(view.ApplicationBytes(), &app.Spec, &was.Spec)); len(errs) > 0 {
 		return errs
 	}
-	return slices.Concat(unknownNames(lookup, &app.Spec, &was.Spec), unfitContent(lookup, &app.Spec, content), takenResources(view, app, was))
+
+	unfit := unfitContent(lookup, &app.Spec, content)
+	if len(unfit) == 0 {
+		unfit = unfitForCells(lookup, app, was, content)
+	}
+	return slices.Concat(unknownNames(lookup, &app.Spec, &was.Spec), unfit, takenResources(view, app, was))
 }
 
 // appliedByClient adds the remedy to Kubernetes' error about the size of annotations.

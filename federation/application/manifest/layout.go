@@ -18,8 +18,6 @@ type Layout struct {
 	Unleased []string
 	// Unconfined has the CronJobs of a release without Cells, which run in every cluster.
 	Unconfined []string
-	// Claims has those of PerCell whose volumes are found by their name.
-	Claims []string
 }
 
 // Layout describes the objects that Render returns for the empty variant.
@@ -39,9 +37,6 @@ func (c Content) Layout(objects []*unstructured.Unstructured) (l Layout) {
 		id, run := ID(object), orderedRun(object)
 		if copied[placedID(object)] {
 			l.PerCell = append(l.PerCell, id)
-		}
-		if copied[placedID(object)] && OwnsClaims(object) {
-			l.Claims = append(l.Claims, id)
 		}
 
 		switch run {

@@ -75,3 +75,41 @@ func preventOverlap(object *unstructured.Unstructured) {
 		spec["concurrencyPolicy"] = "Forbid"
 	}
 }
+
+// OffTurn is a workload that doesn't run at a site now.
+type OffTurn struct {
+	// Object is what Render returns for it when its turn comes.
+	Object *unstructured.Unstructured
+	// Units has the units that would start it, if it is single. Otherwise it is nil.
+	Units []string
+}
+
+// OffTurn returns the workloads of a variant that Render stops or leaves out, because it isn't their turn.
+func (c Content) OffTurn(v v1alpha1.Variant) (all []OffTurn, _ error) {
+	if c.Cells == nil || v.Site == nil {
+		return nil, nil
+	}
+
+	site := v.Site
+	v.Site, v.Scales = site.DeepCopy(), nil
+	for i := range v.Site.Cells {
+		v.Site.Cells[i].Chosen = true
+	}
+	objects, err := c.Render(v)
+
+	for _, object := range objects {
+		run, unit := orderedRun(object), unitOf(object)
+		if hasTurn(run, unit, site) {
+			continue
+		}
+
+		off := OffTurn{Object: object}
+		for _, cell := range site.Cells {
+			if run == RunSingle && (unit == "" || unit == cell.Unit) {
+				off.Units = append(off.Units, cell.Unit)
+			}
+		}
+		all = append(all, off)
+	}
+	return all, err
+}

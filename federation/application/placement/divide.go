@@ -9,6 +9,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
 )
 
 // Input is all that a division depends on.
@@ -23,6 +24,8 @@ type Input struct {
 	Now      time.Time
 	// Pinned is the result of manifest.Content.Pinned for that release.
 	Pinned []string
+	// Layout is that of the same release.
+	Layout manifest.Layout
 }
 
 // Seen is what a server knows about a cluster.
@@ -33,6 +36,8 @@ type Seen struct {
 	Workloads []application.Workload
 	// NoWorkloads says that the cluster runs a release without workloads, and not one whose workloads are undivided.
 	NoWorkloads bool
+	// Holds comes from the last report.
+	Holds []string
 }
 
 // Plan is the result of Divide.
@@ -71,7 +76,11 @@ func Divide(in Input) Plan {
 
 func (d *division) divide() {
 	for _, total := range d.Totals {
-		w := d.workload(total)
+		if slices.Contains(d.Layout.Single, total.Workload) {
+			continue
+		}
+
+		w := d.among(total.Workload).workload(total)
 		var g goal
 		switch {
 		case len(d.cells) > 0:
@@ -81,8 +90,10 @@ func (d *division) divide() {
 		default:
 			g = w.byShares()
 		}
-		for _, cluster := range d.clusters {
-			d.plan.Scales[cluster] = append(d.plan.Scales[cluster], w.approach(g, cluster))
+
+		for _, place := range w.clusters {
+			cluster, _ := w.locate(place)
+			d.plan.Scales[cluster] = append(d.plan.Scales[cluster], w.approach(g, place))
 		}
 	}
 }
@@ -120,6 +131,9 @@ type division struct {
 	plan     Plan
 	// recoveries scale an application without units.
 	recoveries []*v1alpha1.Recovery
+	// inCells is the division among cells, once it is needed. slots is set only in that one.
+	inCells *division
+	slots   map[string]slot
 }
 
 func newDivision(in Input) *division {
@@ -203,19 +217,20 @@ type workload struct {
 func (d *division) workload(total v1alpha1.Scale) *workload {
 	w := &workload{d, total, map[string]v1alpha1.Scale{}, counts{}, counts{}, counts{}}
 	for _, cluster := range d.clusters {
-		run, seen := runOf(d.Application, cluster), d.Clusters[cluster]
+		name, id := w.locate(cluster)
+		run, seen := runOf(d.Application, name), d.Clusters[cluster]
 		if run != nil && len(run.Scales) == 0 && !seen.NoWorkloads {
 			w.has[cluster] = total
 		}
 		var report application.Workload
-		if i := slices.IndexFunc(seen.Workloads, func(r application.Workload) bool { return r.Name == total.Workload }); i >= 0 {
+		if i := slices.IndexFunc(seen.Workloads, func(r application.Workload) bool { return r.Name == id }); i >= 0 {
 			report = seen.Workloads[i]
 			if total.Max == 0 {
-				w.has[cluster] = v1alpha1.Scale{Workload: total.Workload, Replicas: report.Wanted}
+				w.has[cluster] = v1alpha1.Scale{Workload: id, Replicas: report.Wanted}
 			}
 		}
 		if run != nil {
-			if i := slices.IndexFunc(run.Scales, func(s v1alpha1.Scale) bool { return s.Workload == total.Workload }); i >= 0 {
+			if i := slices.IndexFunc(run.Scales, func(s v1alpha1.Scale) bool { return s.Workload == id }); i >= 0 {
 				w.has[cluster] = run.Scales[i]
 			}
 		}
@@ -272,7 +287,8 @@ func (w *workload) approach(g goal, cluster string) v1alpha1.Scale {
 	if missing > 0 {
 		replicas, ceiling = max(replicas, min(int64(has.Replicas), replicas+missing)), max(ceiling, int64(has.Max))
 	}
-	next := v1alpha1.Scale{Workload: w.total.Workload}
+	_, id := w.locate(cluster)
+	next := v1alpha1.Scale{Workload: id}
 	if g.ideal != nil {
 		capacity, full := w.capacity[cluster]
 		next.Full, replicas = full && capacity < g.ideal[cluster], w.makeRoom(g, cluster, replicas)

@@ -152,27 +152,46 @@ func (w *workload) needs(m move) counts {
 type Need struct {
 	Cluster string
 	Cells   []string
-	// Scales is nil without spec.division.
+	// Declared has the declared sizes of the workloads that these cells need, with their names in that cluster.
+	Declared []v1alpha1.Scale
+	// Scales has an element for each of Declared. It is nil without spec.division.
 	Scales []v1alpha1.Scale
 }
 
 // Needs returns the clusters of an application that gain from a plan, sorted. While the plan runs, Divide gives each at least its Need.
+// Workloads that start only after the move aren't needed.
 func Needs(in Input, plan []v1alpha1.PlannedMove) (all []Need) {
 	d := newDivision(in)
 	d.findMoves()
-	m := d.move(plan)
+	gaining := d.move(plan).gaining
 	for _, cluster := range d.clusters {
-		if cells := m.gaining[cluster]; cells != nil {
+		if cells := gaining[cluster]; cells != nil {
 			all = append(all, Need{Cluster: cluster, Cells: cells})
 		}
 	}
-	if d.spec == nil {
-		return all
-	}
+
 	for _, total := range in.Totals {
-		needs := d.workload(total).needs(m)
-		for i, need := range all {
-			all[i].Scales = append(need.Scales, v1alpha1.Scale{Workload: total.Workload, Replicas: int32(needs[need.Cluster])})
+		if slices.Contains(in.Layout.Active, total.Workload) || slices.Contains(in.Layout.Single, total.Workload) {
+			continue
+		}
+
+		w := d.among(total.Workload).workload(total)
+		m := w.move(plan)
+		var needs counts
+		if d.spec != nil {
+			needs = w.needs(m)
+		}
+
+		for _, place := range w.clusters {
+			if m.gaining[place] == nil {
+				continue
+			}
+			cluster, id := w.locate(place)
+			need := &all[slices.IndexFunc(all, func(n Need) bool { return n.Cluster == cluster })]
+			need.Declared = append(need.Declared, v1alpha1.Scale{Workload: id, Replicas: total.Replicas, Max: total.Max})
+			if d.spec != nil {
+				need.Scales = append(need.Scales, v1alpha1.Scale{Workload: id, Replicas: int32(needs[place])})
+			}
 		}
 	}
 	return all

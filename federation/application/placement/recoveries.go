@@ -67,7 +67,7 @@ func NeedsWithout(in Input, r *v1alpha1.Recovery) (all []Need, unplaced int64) {
 		return Needs(in, MovesOf(r)), 0
 	}
 	for _, cluster := range d.clusters {
-		all = append(all, Need{Cluster: cluster})
+		all = append(all, Need{Cluster: cluster, Declared: in.Totals})
 	}
 	for _, total := range in.Totals {
 		g := d.workload(total).without(r)

@@ -21,12 +21,37 @@ func Overrides(lookup v1alpha1.Lookup, overrides []v1alpha1.Override, cluster st
 	return indexes
 }
 
+// Variant returns what a cluster gets of a release, without the release's name and scales. site may be nil, and isn't changed.
+func Variant(lookup v1alpha1.Lookup, overrides []v1alpha1.Override, cluster string, site *v1alpha1.Site) v1alpha1.Variant {
+	v := v1alpha1.Variant{Overrides: Overrides(lookup, overrides, cluster), Site: site.DeepCopy()}
+	if site == nil {
+		return v
+	}
+
+	for i := range v.Site.Cells {
+		c := &v.Site.Cells[i]
+		c.Overrides = nil
+		for _, index := range v.Overrides {
+			if SelectsCell(lookup, overrides[index].In, c.Unit, cluster) {
+				c.Overrides = append(c.Overrides, index)
+			}
+		}
+	}
+	return v
+}
+
+// SelectsCell reports whether a selector that matches a cluster also matches a unit's cell there.
+func SelectsCell(lookup v1alpha1.Lookup, in v1alpha1.ClusterSelector, unit, cluster string) bool {
+	return !in.HasUnits() || hasUnit(cellsOf(lookup, in), unit, cluster)
+}
+
 // HasUnits reports whether a selector selects cells. An application with such a placement follows the ownership of shards.
 func HasUnits(in v1alpha1.ClusterSelector) bool { return in.HasUnits() }
 
 // cell is a cell with the names of its clusters.
 type cell struct {
 	name, unit string
+	stores     []string
 	// city marks a cell that serves readers without owning a shard.
 	city     bool
 	clusters []string
@@ -35,7 +60,7 @@ type cell struct {
 // cellsOf returns the cells that match the fields unitization, units and cells, or none if these are empty.
 func cellsOf(lookup v1alpha1.Lookup, in v1alpha1.ClusterSelector) (cells []cell) {
 	in.EachCell(lookup, func(unit *v1alpha1.Unit, name string, clusters []string) {
-		cells = append(cells, cell{name, unit.Name, unit.Type == v1alpha1.UnitCity, clusters})
+		cells = append(cells, cell{name, unit.Name, unit.AllStores(), unit.Type == v1alpha1.UnitCity, clusters})
 	})
 	return cells
 }

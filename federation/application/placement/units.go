@@ -97,8 +97,12 @@ func (w *workload) withStandby(total int64, o ownership, standby *intstr.IntOrSt
 func (w *workload) byUnits() goal {
 	total, most := int64(w.total.Replicas), int64(w.total.Max)
 	g := goal{replicas: counts{}, ceiling: counts{}}
-	states := []ownership{w.ranges}
-	for _, m := range w.moves {
+	states, moves, standby := []ownership{w.ranges}, w.moves, w.spec.Standby
+	if slices.Contains(w.Layout.Active, w.total.Workload) {
+		moves, standby = nil, new(intstr.FromInt32(0))
+	}
+
+	for _, m := range moves {
 		states = append(states, m.before, m.after)
 		for cluster, n := range w.needs(m) {
 			if most > 0 { // the old cells' autoscalers fall after the move, and must not take the new minimum with them
@@ -108,7 +112,7 @@ func (w *workload) byUnits() goal {
 		}
 	}
 	for _, o := range states {
-		g.replicas.raise(w.withStandby(total, o, w.spec.Standby))
+		g.replicas.raise(w.withStandby(total, o, standby))
 		if most > 0 {
 			g.ceiling.raise(w.withStandby(most, o, nil))
 		}

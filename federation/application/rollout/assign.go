@@ -6,6 +6,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/placement"
 )
 
 // goal is what the position of the rollout asks of one cluster.
@@ -109,6 +110,10 @@ func (r *run) assign(m *member) v1alpha1.Assignment {
 	if !m.reachable() || !m.Placed {
 		if back {
 			a.Run, a.Partition = r.withSameSizes(m, g.run), 0
+		}
+		if a.Run != nil && a.Run.Site != nil { // or else its jobs would go on beside those of the cluster that takes over
+			a.Run = new(*a.Run)
+			a.Run.Site = placement.WithoutLostTurns(a.Run.Site, r.Releases.Variant(a.Run.ReleaseRef, a.Cluster).Site)
 		}
 		if m.reachable() {
 			a.Next, a.Pull = nil, false

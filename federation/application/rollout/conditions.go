@@ -54,7 +54,7 @@ func (r *run) conclude(leaving string) {
 	} else if leaving != "" && sum.ready == metav1.ConditionTrue {
 		sum = summary{ready: metav1.ConditionFalse, reason: "Leaving"}
 	}
-	s.Message = join("; ", problem, leaving, s.Message, r.leftovers())
+	s.Message = join("; ", problem, leaving, s.Message, r.leftovers(), r.Warning)
 	setConditions(r.app, s, sum, r.Now)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
 )
 
 const (
@@ -38,6 +39,8 @@ type World struct {
 	Clusters map[string]Cluster
 	// Switchover names a move that holds rollouts. Problem says why the spec can't be met.
 	Switchover, Problem string
+	// Warning names something in the spec that works, but probably not as the user expects.
+	Warning string
 	// Freeze describes the change freeze that keeps the next step from beginning, or is empty.
 	Freeze      string
 	Withdrawals v1alpha1.Withdrawals
@@ -81,6 +84,8 @@ type Outline struct {
 	Pinned []string
 	// DataHolders has the objects whose deletion may destroy data, also if they declare no volumes.
 	DataHolders []string
+	// Layout is set only for the variant without a site.
+	Layout manifest.Layout
 }
 
 // Watch is what one leader has seen of one Application. A new leader starts with the zero Watch, so it repeats soaks and drains.

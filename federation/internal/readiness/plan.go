@@ -3,6 +3,7 @@ package readiness
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +61,22 @@ func (c *checker) checkOtherState() string {
 			c.add(green, state.Name, state.Verdict, "")
 		} else {
 			c.add(yellow, state.Name, state.Verdict, "keep it on storage that survives "+c.Place+", or add a hook that copies it")
+		}
+	}
+	return ""
+}
+
+// checkJobs warns of workloads that only an order can stop, because a cluster that is cut off gets none.
+func (c *checker) checkJobs() string {
+	if c.Overlapping == nil {
+		return ""
+	}
+
+	all := c.Overlapping(c.moves)
+	for _, app := range slices.Sorted(maps.Keys(all)) {
+		for _, workload := range all[app] {
+			c.add(yellow, "application "+app, workload+" would keep running in "+c.Place+" during a network cut, while it also runs elsewhere",
+				`give it the annotation pentad.dev/inject: "true", or pentad.dev/run: everywhere if it may run twice`)
 		}
 	}
 	return ""

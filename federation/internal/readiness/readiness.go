@@ -39,6 +39,8 @@ type Facts struct {
 	FailingStores []string
 	// Targets returns the cells that take the shards of some moves, and says in which of them the moves start more replicas.
 	Targets func([]v1alpha1.PlannedMove) (cells []answers.TargetCell, grows func(cell, service string) bool)
+	// Overlapping returns, by Application, the workloads that some moves would run twice if the old cluster were cut off. It may be nil.
+	Overlapping func([]v1alpha1.PlannedMove) map[string][]string
 	// HasServices reports whether any cluster exports a service.
 	HasServices func() bool
 	// ServicesOf returns the services that an Application runs.
@@ -96,6 +98,7 @@ func Check(f Facts, plan *v1alpha1.RecoveryPlan) answers.Readiness {
 	c.do("steps", c.checkSteps)
 	c.do("coverage", c.checkCoverage)
 	c.do("otherState", c.checkOtherState)
+	c.do("jobs", c.checkJobs)
 	c.do("stores", c.checkStores)
 	c.do("capacity", c.checkCapacity)
 	c.do("calls", c.checkCalls)

@@ -21,6 +21,8 @@ const maxSizes = 10000
 type Workloads struct {
 	// Rows has those that aren't ready first.
 	Rows []answers.TargetWorkload
+	// Overlapping has, by Application, the workloads that a cluster which is cut off keeps running, while the target runs them too.
+	Overlapping map[string][]string
 	// growing has a key for each target that an Application serves. It is true if the move will start replicas there.
 	growing map[Target]bool
 }
@@ -30,7 +32,7 @@ func (w Workloads) Grows(cell, service string) bool { return w.growing[Target{ce
 
 // Workloads returns the present state of the Applications that a plan depends on.
 func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
-	all, declared, heard := Workloads{growing: map[Target]bool{}}, w.Declared(), w.Heard()
+	all, declared, heard := Workloads{Overlapping: map[string][]string{}, growing: map[Target]bool{}}, w.Declared(), w.Heard()
 	for app := range v1alpha1.List[*v1alpha1.Application](declared) {
 		in := placement.Input{Lookup: declared, Application: app, Clusters: map[string]placement.Seen{}}
 		needs := placement.Needs(in, plan)
@@ -45,9 +47,10 @@ func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
 		}
 		reports, services := w.read(in)
 		sizes, err := w.totals(declared, app)
-		if in.Totals = sizes.totals; err != nil {
+		if in.Totals, in.Layout = sizes.totals, sizes.layout; err != nil {
 			all.Rows = append(all.Rows, answers.TargetWorkload{Application: app.Name, Waits: err.Error()})
 		}
+		all.Overlapping[app.Name] = sizes.layout.Unleased
 		for _, need := range placement.Needs(in, plan) {
 			rows := workloadRows(in, need, reports[need.Cluster], heard(need.Cluster))
 			grows := app.Spec.Division != nil && slices.ContainsFunc(rows, func(r answers.TargetWorkload) bool { return r.Ready != nil && *r.Ready < r.Needed })
@@ -91,7 +94,7 @@ func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) stri
 	}
 	in := placement.Input{Lookup: w.Declared(), Application: app, Totals: sizes.totals, Clusters: map[string]placement.Seen{}, Now: time.Now()}
 	heard := w.Heard()
-	in.Pinned = sizes.pinned
+	in.Pinned, in.Layout = sizes.pinned, sizes.layout
 	reports, _ := w.read(in)
 	needs, unplaced := placement.NeedsWithout(in, r)
 	if unplaced > 0 {
@@ -111,6 +114,7 @@ func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) stri
 type releaseSizes struct {
 	totals []v1alpha1.Scale
 	pinned []string
+	layout manifest.Layout
 }
 
 // totals returns the declared sizes of an application's last good release.
@@ -136,7 +140,7 @@ func (w *Watcher) totals(declared v1alpha1.Lookup, app *v1alpha1.Application) (r
 	if w.sizes == nil || len(w.sizes) >= maxSizes {
 		w.sizes = map[string]releaseSizes{}
 	}
-	w.sizes[good.Digest] = releaseSizes{totals: content.Scales(objects), pinned: content.Pinned()}
+	w.sizes[good.Digest] = releaseSizes{totals: content.Scales(objects), pinned: content.Pinned(), layout: content.Layout(objects)}
 	return w.sizes[good.Digest], nil
 }
 
@@ -148,7 +152,7 @@ func workloadRows(in placement.Input, need placement.Need, report application.Re
 	} else if report.Run == nil {
 		unknown = "its agent has not reported that it runs the application"
 	}
-	for i, total := range in.Totals {
+	for i, total := range need.Declared {
 		row := answers.TargetWorkload{Cells: need.Cells, Cluster: need.Cluster, Application: app.Name, Workload: total.Workload,
 			LastGood: app.Status.LastGood.Number, Needed: total.Replicas, Waits: unknown}
 		var pods application.Workload

@@ -40,14 +40,20 @@ type change struct {
 // compare compares an Application's spec with its assignments. running has the content of their releases, by digest.
 func compare(in placement.Input, running map[string]manifest.Content) (difference, error) {
 	o := in.Application
-	content, d := manifest.New(&o.Spec, v1alpha1.WorkloadKinds(in.Lookup)), difference{Application: o.Name}
+	content, d := manifest.Of(o, in.Lookup), difference{Application: o.Name}
 	declared, err := content.Render(v1alpha1.Variant{})
 	if err != nil {
 		return d, err
 	}
 	in.Totals = content.Scales(declared)
 	in.Pinned = content.Pinned()
+	in.Layout = content.Layout(declared)
 	plan := settle(in)
+
+	var sites map[string]*v1alpha1.Site
+	if in.Layout.Cells {
+		sites = placement.Sites(in)
+	}
 	if plan.Problem != "" {
 		d.Warnings = append(d.Warnings, plan.Problem)
 	}
@@ -68,7 +74,9 @@ func compare(in placement.Input, running map[string]manifest.Content) (differenc
 		if scales, placed := plan.Scales[cluster]; placed {
 			was := cmp.Or(has[cluster], &v1alpha1.Variant{})
 			before, errBefore := texts(running[was.Digest], *was)
-			after, errAfter := texts(content, v1alpha1.Variant{Overrides: placement.Overrides(in.Lookup, o.Spec.Overrides, cluster), Scales: scales})
+			next := placement.Variant(in.Lookup, o.Spec.Overrides, cluster, sites[cluster])
+			next.Scales = scales
+			after, errAfter := texts(content, next)
 			if err := cmp.Or(errBefore, errAfter); err != nil {
 				return d, fmt.Errorf("cluster %s: %w", cluster, err)
 			}

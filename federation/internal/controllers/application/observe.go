@@ -2,11 +2,13 @@ package application
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"time"
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
+	"pentad.dev/pentad/federation/application/manifest"
 	"pentad.dev/pentad/federation/application/placement"
 	"pentad.dev/pentad/federation/application/rollout"
 	"pentad.dev/pentad/federation/model"
@@ -60,6 +62,11 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 	}
 	plan := releases.plan(v1alpha1.ReleaseRef{Digest: world.Digest})
 	world.Switchover, world.Problem = plan.Switchover, plan.Problem
+	if jobs := releases.layout(v1alpha1.ReleaseRef{Digest: world.Digest}).Unconfined; len(jobs) > 0 && len(plan.Scales) > 1 &&
+		o.Spec.Placement.HasUnits() && world.Level >= v1alpha1.CellsLevel {
+		world.Warning = fmt.Sprintf("warning: %s runs in every cluster, also in standby cells. The next release runs it in one cluster of each unit, "+
+			"unless it has the annotation %s: %s", jobs[0], manifest.RunIn, manifest.RunEverywhere)
+	}
 	world.Freeze = changecontrol.HoldsRollout(lookup, o, r.Now)
 	for name := range plan.Scales {
 		cluster := world.Clusters[name]
@@ -106,6 +113,10 @@ func seenOf(c rollout.Cluster, before placement.Seen, elapsed time.Duration) pla
 	if seen.Silent && before.Silent {
 		seen.SilentFor = before.SilentFor + elapsed
 	}
+	if c.Report != nil {
+		seen.Holds = c.Report.Holds
+	}
+
 	switch {
 	case c.Report == nil || c.Report.Removed:
 	case c.Report.Run != nil && c.Report.Next != nil:

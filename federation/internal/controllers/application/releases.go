@@ -14,13 +14,21 @@ import (
 
 // library remembers the little that decisions need of an application's content, so that an idle one is neither hashed nor decompressed.
 type library struct {
-	// digest is that of the spec at a generation, with these kinds. It is empty without resources.
+	// digest is that of the spec at a generation, with these kinds and settings. It is empty without resources.
 	digest     string
 	generation int64
 	kinds      []v1alpha1.WorkloadKind
+	settings   settings
+	cells      *manifest.Cells
 	// selectors has the overrides of each digest, without their patches. outlines has an entry for each digest and list of overrides.
 	selectors map[string][]v1alpha1.Override
 	outlines  map[string]rollout.Outline
+}
+
+// settings has what else the content of a spec depends on.
+type settings struct {
+	level          uint32
+	sidecar, envoy string
 }
 
 // releases implements rollout.Releases for one reconciliation. Decoded content lives no longer than that.
@@ -30,6 +38,7 @@ type releases struct {
 	seen     map[string]placement.Seen
 	contents map[string]manifest.Content
 	plans    map[string]placement.Plan
+	sites    map[string]*v1alpha1.Site
 	// err says that some content couldn't be read, so the answers must not be used.
 	err error
 }
@@ -37,12 +46,16 @@ type releases struct {
 func (l *library) open(r request) *releases {
 	all := &releases{library: l, request: r,
 		seen: map[string]placement.Seen{}, contents: map[string]manifest.Content{}, plans: map[string]placement.Plan{}}
-	kinds := v1alpha1.WorkloadKinds(r.View.Lookup())
-	if l.generation != r.Object.Generation || !slices.Equal(l.kinds, kinds) {
-		*l = library{generation: r.Object.Generation, kinds: kinds, selectors: map[string][]v1alpha1.Override{}, outlines: map[string]rollout.Outline{}}
+	lookup := r.View.Lookup()
+	kinds, now := v1alpha1.WorkloadKinds(lookup), settings{level: v1alpha1.EstateLevel(lookup)}
+	now.sidecar, now.envoy = v1alpha1.InjectedImages(lookup)
+
+	if l.generation != r.Object.Generation || !slices.Equal(l.kinds, kinds) || l.settings != now {
+		*l = library{generation: r.Object.Generation, kinds: kinds, settings: now,
+			selectors: map[string][]v1alpha1.Override{}, outlines: map[string]rollout.Outline{}}
 		if len(r.Object.Spec.Resources) > 0 {
-			content := manifest.New(&r.Object.Spec, kinds)
-			l.digest = content.Digest()
+			content := manifest.Of(r.Object, lookup)
+			l.digest, l.cells = content.Digest(), content.Cells
 			all.contents[l.digest] = content
 		}
 	}
@@ -58,6 +71,7 @@ func (r *releases) content(ref v1alpha1.ReleaseRef) manifest.Content {
 	name := v1alpha1.ReleaseName(r.Object.Name, ref.Number)
 	if ref.Digest == r.digest {
 		content = manifest.New(&r.Object.Spec, r.kinds)
+		content.Cells = r.cells
 	} else if stored, ok := v1alpha1.Get[*v1alpha1.Release](r.View.Lookup(), name); !ok {
 		r.fail(fmt.Errorf("release %s is missing", name))
 	} else if content, err = manifest.Decode(stored.Spec.Content, ref.Digest); err != nil {
@@ -85,6 +99,7 @@ func (r *releases) input(ref v1alpha1.ReleaseRef) placement.Input {
 		Application: r.Object,
 		Totals:      outline.Sizes,
 		Pinned:      outline.Pinned,
+		Layout:      outline.Layout,
 		Clusters:    r.seen,
 		Now:         r.Now,
 	}
@@ -114,7 +129,32 @@ func (r *releases) Variant(ref v1alpha1.ReleaseRef, cluster string) v1alpha1.Var
 	if r.Object.Spec.Division != nil {
 		scales = append(slices.Clip(scales), r.droppedVolumes(cluster, scales)...)
 	}
-	return v1alpha1.Variant{ReleaseRef: ref, Overrides: placement.Overrides(r.View.Lookup(), selectors, cluster), Scales: scales}
+
+	v := placement.Variant(r.View.Lookup(), selectors, cluster, r.site(ref, cluster))
+	v.ReleaseRef, v.Scales = ref, scales
+	return v
+}
+
+func (r *releases) layout(ref v1alpha1.ReleaseRef) manifest.Layout {
+	return r.Outline(v1alpha1.Variant{ReleaseRef: ref}).Layout
+}
+
+// site returns a cluster's site, or nil if a release needs none.
+func (r *releases) site(ref v1alpha1.ReleaseRef, cluster string) *v1alpha1.Site {
+	if !r.layout(ref).Cells {
+		return nil
+	}
+
+	if r.sites == nil {
+		in := r.input(ref)
+		for _, a := range r.Object.Status.Clusters {
+			if a.Run != nil {
+				in.Layout.Unleased = slices.Concat(in.Layout.Unleased, r.layout(a.Run.ReleaseRef).Unleased)
+			}
+		}
+		r.sites = placement.Sites(in)
+	}
+	return r.sites[cluster]
 }
 
 // droppedVolumes returns a cluster's scales of the pinned workloads that are missing in planned, while a rollback can
@@ -141,16 +181,20 @@ func (r *releases) droppedVolumes(cluster string, planned []v1alpha1.Scale) (dro
 
 // Outline implements rollout.Releases.
 func (r *releases) Outline(v v1alpha1.Variant) rollout.Outline {
-	key := fmt.Sprint(v.Digest, v.Overrides)
+	key := fmt.Sprint(v.Digest, v.Overrides, v.Site)
 	found, ok := r.outlines[key]
 	if !ok {
 		content := r.content(v.ReleaseRef)
 		// An agent gets the same error, applies nothing, and reports it with the name of its cluster.
-		if objects, err := content.Render(v1alpha1.Variant{Overrides: v.Overrides}); err == nil {
+		if objects, err := content.Render(v1alpha1.Variant{Overrides: v.Overrides, Site: v.Site}); err == nil {
 			found = rollout.Outline{Sizes: content.Scales(objects), Images: manifest.Images(objects), Canary: len(manifest.Canary(objects, objects)) > 0}
 			found.Pinned = content.Pinned()
 			found.DataHolders = manifest.DataHolders(objects)
+			if v.Site == nil {
+				found.Layout = content.Layout(objects)
+			}
 		}
+		found.Layout.Cells = content.Cells != nil
 		r.outlines[key] = found
 	}
 	return found

@@ -37,6 +37,7 @@ func (p *planChecker) check(v contract.View, plan *v1alpha1.RecoveryPlan) answer
 		FailingStores: s.outageWatch.failingStores(),
 		HasHook:       func(cluster, hook string) bool { return recoverysteps.HasHook(p.env.Feeds, cluster, hook) },
 		Writers:       func(e *v1alpha1.Entry) map[string][]string { return entry.Writers(p.env, declared, e) },
+		Overlapping:   func(moves []v1alpha1.PlannedMove) map[string][]string { return s.Targets.Workloads(moves).Overlapping },
 		Targets: func(moves []v1alpha1.PlannedMove) ([]answers.TargetCell, func(cell, service string) bool) {
 			workloads := s.Targets.Workloads(moves)
 			cells := s.Targets.Look().With(workloads)
