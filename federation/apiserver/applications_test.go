@@ -24,8 +24,12 @@ const (
 
 // withClusters serves an estate with the Kubernetes clusters a and b.
 func withClusters(t *testing.T) (*estate, *served) {
+	return withClustersAt(t, v1alpha1.ApplicationsLevel)
+}
+
+func withClustersAt(t *testing.T, level uint32) (*estate, *served) {
 	e := newEstate(t, 1)
-	e.raiseTo(v1alpha1.ApplicationsLevel)
+	e.raiseTo(level)
 	s := serve(t, newAuthority(t), e.members[0])
 	mustCreate(t, s, "hz-a")
 	for _, name := range []string{"a", "b"} {

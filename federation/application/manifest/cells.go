@@ -18,6 +18,8 @@ import (
 // CopyOf is the annotation of a cell's copy that has the name of the declared object.
 const CopyOf = "pentad.dev/copy-of"
 
+const kindVerticalAutoscaler = "VerticalPodAutoscaler.autoscaling.k8s.io"
+
 // maxPrefixName limits the names of CronJobs and StatefulSets. Their controllers add 11 characters, and use the result as a label's value.
 const maxPrefixName = 52
 
@@ -73,7 +75,7 @@ func (c Content) copied(objects []*unstructured.Unstructured) map[string]bool {
 // Kubernetes and KEDA. KEDA's default is a Deployment.
 func scaleTarget(object *unstructured.Unstructured) (reference map[string]any, id string) {
 	field := "scaleTargetRef"
-	if kindOf(object) == "VerticalPodAutoscaler.autoscaling.k8s.io" {
+	if kindOf(object) == kindVerticalAutoscaler {
 		field = "targetRef"
 	}
 	found := mapsAt(object.Object, "spec", field)
@@ -99,7 +101,7 @@ func idBeside(other *unstructured.Unstructured, kind string, name any) string {
 // atSite replaces each object that cells don't share by its copies. objects has an element for each resource.
 func (c Content) atSite(objects []*unstructured.Unstructured, site *v1alpha1.Site) ([]*unstructured.Unstructured, error) {
 	copied := c.copied(objects)
-	if err := checkClaims(objects, copied, site); err != nil {
+	if err := errors.Join(checkClaims(objects, copied, site), checkAutoscalers(objects)); err != nil {
 		return nil, err
 	}
 

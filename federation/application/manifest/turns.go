@@ -35,6 +35,23 @@ func (c Content) checkSingle(object *unstructured.Unstructured) error {
 	return nil
 }
 
+// checkAutoscalers refuses an autoscaler for a workload that must have one pod.
+func checkAutoscalers(objects []*unstructured.Unstructured) error {
+	scaled := map[string]string{}
+	for _, object := range objects {
+		if reference, target := scaleTarget(object); reference != nil && kindOf(object) != kindVerticalAutoscaler {
+			scaled[target] = ID(object)
+		}
+	}
+
+	for _, object := range objects {
+		if autoscaler := scaled[placedID(object)]; autoscaler != "" && orderedRun(object) == RunSingle {
+			return fmt.Errorf("%s is single, but %s would give it several pods; remove that, or choose active", ID(object), autoscaler)
+		}
+	}
+	return nil
+}
+
 // takeTurns returns the objects that exist at a site, and a scale of 0 for each workload that must not run there now.
 // A CronJob is left out, and not suspended: Kubernetes starts the last missed run as soon as a suspension ends.
 func (c Content) takeTurns(objects []*unstructured.Unstructured, site *v1alpha1.Site) (kept []*unstructured.Unstructured, stopped []v1alpha1.Scale) {

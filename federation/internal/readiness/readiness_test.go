@@ -49,6 +49,10 @@ func TestEachFaultGivesItsFindingAndDecidesTheLight(t *testing.T) {
 			e.plan.Spec.OtherState = []v1alpha1.OtherState{{Name: "uploads", Hook: "in-sz"}}
 		}},
 
+		{yellow, "jobs", "sweep would keep running", func(e *estate) {
+			e.Overlapping = func([]v1alpha1.PlannedMove) map[string][]string { return map[string][]string{"shop": {"sweep"}} }
+		}},
+
 		{red, "stores", "check disk", func(e *estate) { e.fails(1, "disk") }},
 		{red, "stores", "1 of 3 members would remain", func(e *estate) { e.fails(2, fence.CheckServer) }},
 		{red, "stores", "1 of 2 members would remain", func(e *estate) { e.store("pair", "sh", "hz") }},
