@@ -4,9 +4,7 @@ package apply
 
 import (
 	"fmt"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,7 +13,6 @@ import (
 	join "pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
-	"pentad.dev/pentad/process/suite"
 )
 
 type assignment = v1alpha1.Assignment
@@ -151,22 +148,15 @@ func namesRefusals(r *rig) {
 		with(deployment, "app: web", "app: other"):          "spec.selector",
 		with(deployment, "replicas", "replica"):             ".spec.replica: field not declared",
 		with(service, "port: 53", "port: 99999"):            "spec.ports[0].port",
-		with(account, "web", "web, namespace: kube-system"): "--serviceaccount=kube-system:pentad-deployer",
-		role: "kubectl -n refusals create role",
+		with(account, "web", "web, namespace: kube-system"): "kube-system:pentad-deployer",
+		role: "pentad app rights",
 	} {
 		r.assign(assignment{Run: r.release(configMap("innocent", ""), document)}, `"Refused"`, `"object":"`+r.object(document).GetKind(), want)
 	}
 	r.wantExisting(false, configMap("innocent", ""))
 	r.wantExisting(true, deployment)
-	report := r.assign(assignment{Run: r.release(role)}, `"Refused"`)
-	_, commands, _ := strings.Cut(report.Run.Problems[0].Message, "allow it: ")
-	suite.Need(r, suite.Command("kubectl", "kubectl"))
-	for command := range strings.SplitSeq(commands, " && ") {
-		args := append(strings.Fields(command)[1:], "--kubeconfig", r.Kubeconfig(), "--cache-dir", r.TempDir())
-		if out, err := exec.CommandContext(r.Context(), "kubectl", args...).CombinedOutput(); err != nil {
-			r.Fatalf("%s: %v: %s", command, err, out)
-		}
-	}
+	r.assign(assignment{Run: r.release(role)}, `"Refused"`)
+	r.create("test", binding("RoleBinding", "admin", r.name))
 	r.await(r.name, `"Ready"`)
 }
 

@@ -21,7 +21,8 @@ const (
 type configurations map[place]string
 
 func newRelease(content manifest.Content, objects []*unstructured.Unstructured) *release {
-	r := &release{content: content, objects: objects, configurations: configurations{}}
+	r := &release{content: content, configurations: configurations{}}
+	r.objects, r.hooks = splitHooks(objects)
 	for _, o := range objects {
 		if o.GetAPIVersion() == "v1" && o.GetKind() == "ConfigMap" && annotation(o, restartAnnotation) != "false" {
 			at := place{namespace: cmp.Or(o.GetNamespace(), metav1.NamespaceDefault), name: o.GetName()}

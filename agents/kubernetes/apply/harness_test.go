@@ -87,6 +87,7 @@ type rig struct {
 
 	mu       sync.Mutex
 	requests []string
+	started  []string
 }
 
 func newRig(t testing.TB, m *member, name string) *rig {
@@ -114,6 +115,7 @@ func (r *rig) restart() {
 			}
 			r.mu.Lock()
 			r.requests = append(r.requests, method+" "+q.URL.Path)
+			r.noteStart(q)
 			r.mu.Unlock()
 			for h := r.hang.Load(); h != nil && strings.Contains(q.URL.Path, *h) && q.Context().Err() == nil; h = r.hang.Load() {
 				time.Sleep(50 * time.Millisecond)

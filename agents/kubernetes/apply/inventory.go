@@ -23,6 +23,11 @@ type inventory struct {
 	Newest int64 `json:"newest,omitempty"`
 	// PastJobs has a hash of the ID and the template of each completed Job that no entry describes, the oldest first.
 	PastJobs []string `json:"pastJobs,omitempty"`
+	// Hooks has a record for each of the last releases with hooks, the oldest first.
+	Hooks []*hookRecord `json:"hooks,omitempty"`
+	// Elsewhere has the keys of the Jobs and hooks that another cluster runs, and Unchosen the units whose turn another cluster had last.
+	Elsewhere []string `json:"elsewhere,omitempty"`
+	Unchosen  []string `json:"unchosen,omitempty"`
 
 	stored *unstructured.Unstructured // nil if there is none
 	watch  *watch
@@ -106,7 +111,7 @@ func (i *inventory) has(o *object) bool {
 func (p *pass) saveInventory() (err error) {
 	i := &p.inventory
 	encoded, _ := json.Marshal(i) // it has only strings, numbers and booleans
-	if i.stored == nil && len(i.Objects) == 0 || text(i.stored, "data", inventoryKey) == string(encoded) {
+	if i.stored == nil && len(i.Objects)+len(i.Elsewhere) == 0 || text(i.stored, "data", inventoryKey) == string(encoded) {
 		return nil
 	}
 	object := newObject("ConfigMap", place{p.config.Namespace, inventoryPrefix + p.app.name})

@@ -5,10 +5,11 @@ import "slices"
 // maxPastJobs limits inventory.PastJobs.
 const maxPastJobs = 1000
 
-// hasCompleted reports whether a Job with this name and pod template has completed in the cluster.
+// hasCompleted reports whether a Job with this name and pod template has completed in the cluster, or is another cluster's to run.
 func (i *inventory) hasCompleted(o *object) bool {
 	template := o.templateHash()
-	return i.Objects[o.id].Completed == template || slices.Contains(i.PastJobs, hash(o.id+template))
+	key := hash(o.id + template)
+	return i.Objects[o.id].Completed == template || slices.Contains(i.PastJobs, key) || slices.Contains(i.Elsewhere, key)
 }
 
 // rememberJob keeps a Job's completion beyond its entry. It does nothing without the hash of a template.

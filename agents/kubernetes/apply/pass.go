@@ -44,6 +44,7 @@ type pass struct {
 type release struct {
 	content        manifest.Content
 	objects        []*unstructured.Unstructured
+	hooks          []hook // they aren't among the objects
 	configurations configurations
 	offTurn        []manifest.OffTurn
 }
@@ -118,24 +119,19 @@ func (p *pass) carryOut(orders map[string]application.Order) map[string]applicat
 // deploy carries out an order to run. What runs comes first, so that a problem of the next release doesn't delay it.
 func (p *pass) deploy(report *application.Report) {
 	p.inventory.follow(p.order.Assignment)
+	p.followTurns()
 
 	var run, canary, next, pulls []*object
 	if v := p.order.Run; v != nil {
-		run = p.plan(*v, roleRun)
-		if p.rollingBack() {
-			p.revert(run)
-		} else {
-			p.converge(run)
-		}
+		run = p.apply(v, roleRun)
 		report.Run, report.Services = p.outcome(v.ReleaseRef, run), services(run)
 		if v := p.order.Canary; v != nil {
-			canary = p.plan(*v, roleCanary)
-			p.converge(canary)
+			canary = p.apply(v, roleCanary)
 			report.Canary = p.outcome(v.ReleaseRef, canary)
 		}
 	}
 	if v := p.order.Next; v != nil {
-		next = p.plan(*v, roleNext)
+		next = p.planNext(v)
 		p.check(next)
 		p.checkQuotas(next)
 		report.Next = p.outcome(v.ReleaseRef, next)

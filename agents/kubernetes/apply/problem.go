@@ -35,7 +35,10 @@ var (
 )
 
 // denial matches the API server's message for a request that RBAC doesn't allow.
-var denial = regexp.MustCompile(`User "([^"]+)" cannot \w+ resource "([\w.-]+)" in API group "([\w.-]*)"(?: in the namespace "([\w-]+)")?`)
+var denial = regexp.MustCompile(`User "([^"]+)" cannot \w+ resource "[\w.-]+" in API group "[\w.-]*"(?: in the namespace "[\w-]+")?`)
+
+// escalation matches its messages for a role or a binding that would grant more than the user has.
+var escalation = regexp.MustCompile(`is attempting to grant RBAC permissions not currently held|must have cluster-admin privileges`)
 
 // describe tells a refusal from an error that may pass, and adds the remedy where it is known.
 func describe(err error) problem {
@@ -46,7 +49,9 @@ func describe(err error) problem {
 	message := err.Error()
 	switch denied := denial.FindStringSubmatch(message); {
 	case denied != nil:
-		message = denied[0] + "; " + grant(denied[1], strings.TrimSuffix(denied[2]+"."+denied[3], "."), denied[4])
+		message = denied[0] + "; " + grant(denied[1])
+	case escalation.MatchString(message):
+		message = "it would grant rights that " + join.Deployer + " doesn't have; " + grant(":"+join.Deployer)
 	case apierrors.IsInvalid(err):
 		if strings.Contains(message, "immutable") || strings.Contains(message, "updates to statefulset spec") {
 			message += "; keep the old value, or give the object a new name"
@@ -62,21 +67,12 @@ func describe(err error) problem {
 
 func isRefusal(err error) bool { return err != nil && describe(err).health == application.Refused }
 
-// grant says how to give a user the rights for a resource.
-func grant(user, resource, namespace string) string {
+// grant says how to give a user the missing rights.
+func grant(user string) string {
 	if !strings.HasSuffix(user, ":"+join.Deployer) {
 		return `apply the manifest that "pentad cluster upgrade --deploy" prints`
 	}
-	kubectl, role, verbs := "kubectl", "clusterrole", "get,list,watch,create,patch,delete"
-	if namespace != "" {
-		kubectl, role = "kubectl -n "+namespace, "role"
-	}
-	if resource == "secrets" {
-		verbs = "create"
-	}
-	return fmt.Sprintf("the cluster's administrator can allow it: %[1]s create %[2]s %[3]s --verb=%[4]s --resource=%[5]s && "+
-		"%[1]s create %[2]sbinding %[3]s --%[2]s=%[3]s --serviceaccount=%[6]s",
-		kubectl, role, join.Deployer+"-"+resource, verbs, resource, strings.TrimPrefix(user, "system:serviceaccount:"))
+	return "`pentad app rights APPLICATION` prints all rights that the release needs, for the cluster's administrator to apply"
 }
 
 // short cuts the middle out of a long message. The API server puts the field before a value, and the reason after it.

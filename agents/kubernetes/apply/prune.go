@@ -167,6 +167,9 @@ func (p *pass) discard(o *object) error {
 		if err := p.checkDue(o); err != nil {
 			return err
 		}
+		if err := p.checkWebhooksGone(o); err != nil {
+			return err
+		}
 		if err := p.checkUnused(o); err != nil {
 			return err
 		}

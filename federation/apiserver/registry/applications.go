@@ -47,7 +47,7 @@ func applicationRefusals(view intent.View, object, old v1alpha1.Object) field.Er
 		return errs
 	}
 
-	unfit := unfitContent(lookup, &app.Spec, content)
+	unfit := append(unfitContent(lookup, &app.Spec, content), earlyHooks(v1alpha1.EstateLevel(lookup), content)...)
 	if len(unfit) == 0 {
 		unfit = unfitForCells(lookup, app, was, content)
 	}

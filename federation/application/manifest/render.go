@@ -91,6 +91,9 @@ func (c Content) object(text []byte) (*unstructured.Unstructured, error) {
 			return nil, fmt.Errorf("%s: %w", ID(object), err)
 		}
 	}
+	if err := c.checkHook(object); err != nil {
+		return nil, fmt.Errorf("%s: %w", ID(object), err)
+	}
 	if c.Cells != nil {
 		if err := c.checkAnnotations(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", ID(object), err)
@@ -142,6 +145,9 @@ func (r *rendering) override(o v1alpha1.Override) error {
 		}
 		if key := changedAnnotation(r.objects[i], object); key != "" && r.content.Cells != nil {
 			return fmt.Errorf("the patch changes the annotation %s of %s; set it in the resource, because all clusters must agree on it", key, id)
+		}
+		if changesHook(r.objects[i], object) {
+			return fmt.Errorf("the patch adds or removes the annotation %s of %s; do that in the resource", HookEvents, id)
 		}
 		r.objects[i], r.texts[i] = object, text
 	}
