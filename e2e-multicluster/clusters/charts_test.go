@@ -31,7 +31,7 @@ func (w *world) loadPrograms(content image.Image, programs map[string]string) {
 func (d *deploying) releaseChart(name, rendered string) {
 	d.Helper()
 	packed, warnings := d.pipe(rendered, d.Path("pentad"), "pack", name, "-n", name, "--existing-secrets")
-	if !strings.Contains(warnings, "Pentad runs no hooks") {
+	if !strings.Contains(warnings, "pass --hooks") {
 		d.Errorf("pack names no hook of %s:\n%s", name, warnings)
 	}
 	d.hub(packed, "apply --server-side --field-manager=pack -f -")

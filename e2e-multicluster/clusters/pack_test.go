@@ -75,7 +75,7 @@ func TestPackedChartsAndSavedObjectsAreAccepted(t *testing.T) {
 		{"seaweedfs", "statefulsets,jobs", 3, 1},
 	} {
 		app, warnings := w.packChart(chart.name)
-		if got := strings.Count(warnings, "is left out: Pentad runs no hooks"); got != chart.hooks || strings.Contains(app, "tls.key:") {
+		if got := strings.Count(warnings, "is left out: "); got != chart.hooks || strings.Contains(app, "tls.key:") {
 			t.Errorf("%s: want %d hooks and no private key, got:\n%s", chart.name, chart.hooks, warnings)
 		}
 		kubectl("", "create", "namespace", chart.name)

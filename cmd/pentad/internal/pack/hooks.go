@@ -10,21 +10,18 @@ import (
 
 const crdKind = "CustomResourceDefinition.apiextensions.k8s.io"
 
-// installEvents are the events of Helm and Argo CD whose hooks are a part of installing. Applying any other hook could destroy data.
-var installEvents = []string{"crd-install", "pre-install", "post-install", "pre-upgrade", "post-upgrade", "presync", "sync", "postsync"}
-
 func annotation(object *unstructured.Unstructured, key string) string {
 	value, _ := mapAt(object, "metadata", "annotations")[key].(string)
 	return value
 }
 
 // hook returns the annotation that makes an object a hook, or "", and whether the hook is a part of installing.
+// Applying any other hook could destroy data.
 func hook(object *unstructured.Unstructured) (text string, installs bool) {
-	for _, key := range []string{"helm.sh/hook", "argocd.argoproj.io/hook"} {
-		if events := annotation(object, key); events != "" {
-			return key + ": " + events, slices.ContainsFunc(strings.Split(events, ","), func(event string) bool {
-				return slices.Contains(installEvents, strings.ToLower(strings.TrimSpace(event)))
-			})
+	for _, tool := range hookTools {
+		if events := annotation(object, tool.events); events != "" {
+			translated, _ := translate(events, hookEvents)
+			return tool.events + ": " + events, translated != ""
 		}
 	}
 	return "", false
@@ -36,9 +33,9 @@ func hookLeftOut(object *unstructured.Unstructured, keep bool) string {
 	case text == "" || installs && (keep || kindOf(object) == crdKind):
 		return ""
 	case installs:
-		return fmt.Sprintf("Pentad runs no hooks (%s); run it from your pipeline, or pass --keep-hooks to apply it as an ordinary object", text)
+		return fmt.Sprintf("it is a hook (%s), so the rest may not work; pass --hooks to run it, or run it from your pipeline", text)
 	default:
-		return fmt.Sprintf("Pentad runs no hooks or tests (%s); run it yourself when you need it", text)
+		return fmt.Sprintf("Pentad runs only the hooks for installing and upgrading (%s); run it yourself when you need it", text)
 	}
 }
 

@@ -23,8 +23,9 @@ import (
 const shownProblems = 20
 
 type options struct {
-	name, namespace            string
-	existingSecrets, keepHooks bool
+	name, namespace                   string
+	existingSecrets, keepHooks, hooks bool
+	secretsTo                         string
 }
 
 // packer prepares the objects of one Application.
@@ -35,11 +36,12 @@ type packer struct {
 	sources   map[string]string // of the objects so far, by ID
 	defaulted []string          // the objects that went to the namespace "default"
 	objects   []*unstructured.Unstructured
+	secrets   []secret // for --secrets-to
 }
 
 // prepare changes the documents into the resources of an Application. It warns about what Pentad treats differently from other tools.
-func prepare(documents []Document, o options, warn func(format string, args ...any)) ([]*unstructured.Unstructured, error) {
-	p := packer{options: o, warn: warn, scopes: newScopes(documents), sources: map[string]string{}}
+func prepare(documents []Document, o options, warn func(format string, args ...any)) (*packer, error) {
+	p := &packer{options: o, warn: warn, scopes: newScopes(documents), sources: map[string]string{}}
 	var problems []error
 	for _, d := range documents {
 		if err := p.add(d); err != nil {
@@ -55,7 +57,7 @@ func prepare(documents []Document, o options, warn func(format string, args ...a
 	if len(p.defaulted) > 0 {
 		warn(`objects without a namespace go to "default"; choose another with -n: %s`, plain.Few(p.defaulted, 3))
 	}
-	return p.objects, nil
+	return p, nil
 }
 
 // Refuse returns a usage error with the first problems, one on each line.
@@ -68,9 +70,12 @@ func Refuse(problems []error) error {
 
 func (p *packer) add(d Document) error {
 	object := d.Unstructured
-	if why := cmp.Or(generated(object), hookLeftOut(object, p.keepHooks)); why != "" {
+	if why := cmp.Or(generated(object), hookLeftOut(object, p.keepHooks || p.hooks)); why != "" {
 		p.warn("%s: %s is left out: %s", d.Source, manifest.ID(object), why)
 		return nil
+	}
+	if p.hooks {
+		nameHook(object)
 	}
 	if err := checkMetadata(object); err != nil {
 		return err
@@ -84,12 +89,17 @@ func (p *packer) add(d Document) error {
 	if owner := object.GetLabels()[application.NameLabel]; owner != "" && owner != p.name {
 		return fmt.Errorf("its label %s says that it belongs to the Application %q: leave the object out", application.NameLabel, owner)
 	}
-	if field := manifest.SecretValues(object); field != "" && !p.existingSecrets {
-		return fmt.Errorf("%s has values, which Pentad doesn't store: create the Secret in each cluster, for example with External Secrets or "+
-			"Sealed Secrets, and pass --existing-secrets", field)
+	if p.hooks {
+		warnings, err := orderHook(object)
+		if err != nil {
+			return err
+		}
+		for _, warning := range warnings {
+			p.warn("%s: %s", id, warning)
+		}
 	}
-	if MustExist(object) {
-		p.warn("%s must exist in each cluster: Pentad waits for it, and doesn't create it", id)
+	if err := p.takeSecret(object); err != nil {
+		return err
 	}
 	for _, difference := range differences(object) {
 		p.warn("%s: %s", id, difference)
@@ -104,9 +114,30 @@ func (p *packer) add(d Document) error {
 	return nil
 }
 
+// takeSecret leaves only the name of a Secret in the Application. It does nothing with other objects.
+func (p *packer) takeSecret(object *unstructured.Unstructured) error {
+	switch field := manifest.SecretValues(object); {
+	case !isSecret(object):
+	case p.secretsTo != "":
+		s, err := newSecret(object)
+		if err != nil {
+			return err
+		}
+		p.secrets = append(p.secrets, s)
+	case field != "" && !p.existingSecrets:
+		return fmt.Errorf("%s has values, which Pentad doesn't store: pass --secrets-to FILE to get the Secret in a file for each cluster, "+
+			"or create it there in another way, and pass --existing-secrets", field)
+	default:
+		p.warn("%s must exist in each cluster: Pentad waits for it, and doesn't create it", manifest.ID(object))
+	}
+
+	MustExist(object)
+	return nil
+}
+
 // MustExist reduces a Secret to its name, because annotations can repeat its values. It reports whether the object is a Secret.
 func MustExist(object *unstructured.Unstructured) bool {
-	if !strings.EqualFold(kindOf(object), "Secret") {
+	if !isSecret(object) {
 		return false
 	}
 	metadata := map[string]any{"name": object.GetName(), "namespace": object.GetNamespace()}
@@ -153,7 +184,7 @@ func checkMetadata(object *unstructured.Unstructured) error {
 // setNamespace also gives -n to a kind whose scope is unknown. If it is cluster-wide, agents refuse the object and ask for the annotation.
 func (p *packer) setNamespace(object *unstructured.Unstructured) {
 	switch {
-	case p.scopes[object.GroupVersionKind().GroupKind()], object.GetAnnotations()["pentad.dev/cluster-wide"] == "true":
+	case p.scopes.has(object):
 		object.SetNamespace("")
 	case object.GetNamespace() == "":
 		object.SetNamespace(cmp.Or(p.namespace, metav1.NamespaceDefault))
@@ -181,6 +212,16 @@ var clusterWide = map[string]string{
 	"resource.k8s.io":              "DeviceClass DeviceTaintRule",
 	"scheduling.k8s.io":            "PriorityClass",
 	"storage.k8s.io":               "CSIDriver StorageClass VolumeAttributesClass",
+}
+
+// ClusterWide returns a function that reports whether an object is known to be of a cluster-wide kind: one of Kubernetes, or of a CRD
+// among the documents.
+func ClusterWide(documents []Document) func(*unstructured.Unstructured) bool {
+	return newScopes(documents).has
+}
+
+func (s scopes) has(object *unstructured.Unstructured) bool {
+	return s[object.GroupVersionKind().GroupKind()] || object.GetAnnotations()["pentad.dev/cluster-wide"] == "true"
 }
 
 func newScopes(documents []Document) scopes {
