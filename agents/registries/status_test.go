@@ -8,6 +8,7 @@ import (
 	"pentad.dev/pentad/agents/registry"
 	"pentad.dev/pentad/agents/registry/writer/writertest"
 	"pentad.dev/pentad/agents/source"
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/model/modelpb"
 )
 
@@ -56,5 +57,17 @@ func TestAnEndpointWithTLSIsSecureInConsul(t *testing.T) {
 	m.declare(imported("old", exports))
 	m.until("true", func() any {
 		return read(m.memory, func() string { return m.memory.entries["192.0.2.7"].Metadata["secure"] })
+	})
+}
+
+func TestAnExportKeepsTheUnitUnderAKeyThatEveryRegistryStores(t *testing.T) {
+	m := newMember(t)
+	m.start()
+	endpoints := writertest.Endpoints("192.0.2.7:443")
+	endpoints[0].Details = &modelpb.EndpointDetails{Labels: map[string]string{v1alpha1.LabelUnit: "rz01"}}
+	m.catalog.Export(cluster+"/vms", writertest.Service{Name: "payments.shop", Endpoints: endpoints})
+	m.declare(imported("old", exports))
+	m.until("rz01", func() any {
+		return read(m.memory, func() string { return m.memory.entries["192.0.2.7"].Metadata[registry.UnitKey] })
 	})
 }

@@ -53,9 +53,10 @@ func newMapping(cfg Config) (*mapping, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spec.%w", err)
 	}
+	labels := append([]string{registry.TLSKey, v1alpha1.LabelUnit}, imports.Labels...)
 	m := &mapping{
 		estate: cfg.Estate, names: names, patterns: imports.Services, metadata: imports.Clusters[i].Metadata,
-		labels: slices.Compact(slices.Sorted(slices.Values(append([]string{registry.TLSKey}, imports.Labels...)))), port: portOf(cfg.Spec), faults: cfg.Faults,
+		labels: slices.Compact(slices.Sorted(slices.Values(labels))), port: portOf(cfg.Spec), faults: cfg.Faults,
 		valid: map[traits]unique.Handle[traits]{}, metadataKeys: slices.Sorted(maps.Keys(imports.Clusters[i].Metadata)),
 		hostNames: imports.ResolveHostNames, section: "the layout", kind: cfg.Spec.Type,
 	}
@@ -178,10 +179,20 @@ func (m *mapping) otherNetwork(address netip.Addr) string {
 // traits returns the labels, aliases and origin of an instance. A wrong label is an error, because an instance without its label could get
 // calls that are meant for another version.
 func (m *mapping) traits(i registry.Instance) (none unique.Handle[traits], _ error) {
+	unit, err := i.Unit()
+	if err != nil {
+		return none, err
+	}
+	if unit != "" && !model.IsLabelValue(unit) {
+		return none, fmt.Errorf("the unit %.100q in the metadata must be the name of a unit, such as rz01", unit)
+	}
+
 	var labels []string
 	for _, key := range m.labels {
 		if key == registry.TLSKey && i.ExpectsTLS(m.kind) {
 			labels = append(labels, key+"=true")
+		} else if key == v1alpha1.LabelUnit && unit != "" {
+			labels = append(labels, key+"="+unit)
 		} else if value, ok := i.Metadata[key]; ok {
 			if !model.IsLabelValue(value) {
 				return none, fmt.Errorf("the metadata %s=%.100q can't be a label: use at most 63 letters, digits, '-', '_' and '.'", key, value)

@@ -2,6 +2,7 @@ package reader_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -41,6 +42,7 @@ var rules = []struct {
 	{name: "a service outlives its last instance by a day", scenario: vacantService},
 	{name: "settings that match nothing are explained", scenario: typos},
 	{name: "a port with TLS gets a label", scenario: tlsLabel},
+	{name: "either key of the metadata gives an instance its unit", scenario: unitLabel},
 	{name: "a host name follows DNS", scenario: hostNames},
 	{name: "addresses stay while DNS doesn't answer", scenario: silentDNS},
 	{name: "a name in another cluster counts in a collision", scenario: nameElsewhere},
@@ -412,4 +414,31 @@ func tlsLabel(h *harness) {
 			h.expect(got == want, "%s, instance %d: got %q, want %q", kind, n, got, want)
 		}
 	}
+}
+
+func unitLabel(h *harness) {
+	metadata := []map[string]string{
+		nil,
+		{registry.UnitKey: "rz01"},
+		{v1alpha1.LabelUnit: "rz02"},
+		{registry.UnitKey: "rz03", v1alpha1.LabelUnit: "rz03"},
+		{registry.UnitKey: "rz01", v1alpha1.LabelUnit: "rz02"},
+		{registry.UnitKey: "rz01, rz02"},
+	}
+	var all []registry.Instance
+	for n := range metadata {
+		all = append(all, with(n, func(i *registry.Instance) { i.Metadata = metadata[n] }))
+	}
+	h.begin(services{"orders": all})
+
+	h.want("orders", 0, 1, 2, 3)
+	for n, want := range []string{"", "rz01", "rz02", "rz03"} {
+		got := h.endpoint("orders", n).GetDetails().GetLabels()[v1alpha1.LabelUnit]
+		h.expect(got == want, "instance %d: got the unit %q, want %q", n, got, want)
+	}
+
+	got := h.reader.Status()
+	examples := fmt.Sprint(got.Examples)
+	explained := strings.Contains(examples, "name different units") && strings.Contains(examples, "must be the name of a unit")
+	h.expect(got.LeftOut == 2 && explained, "got %+v", got)
 }

@@ -92,6 +92,7 @@ func (c *core) offerOf(cat *catalog.Catalog, name, native string) (o offer) {
 				Metadata: maps.Clone(e.Details.GetLabels()), Aliases: s.Details.GetAliases(), Origin: from.origin,
 			}}
 			entry.AnnounceTLS(c.cfg.Spec.Type)
+			entry.SetUnit(from.unit)
 			if servesDubbo(c.cfg.Spec, native) {
 				if entry.Dubbo = from.dubbo; from.dubbo == "" && from.provider {
 					o.problem = cmp.Or(o.problem, fmt.Sprintf("the endpoint %s of %s is written without the provider's settings, so consumers may repeat calls: "+
@@ -126,6 +127,7 @@ type located struct {
 // provenance is what an entry takes from the source of its endpoint.
 type provenance struct {
 	origin registry.Origin
+	unit   string
 	// dubbo has the settings of a provider of Dubbo. provider says that the source is a Registry with a port for Dubbo.
 	dubbo    string
 	provider bool
@@ -155,6 +157,7 @@ func (c *core) origins(exports []catalog.Export) (map[located]provenance, map[ne
 						from.origin = origin
 					}
 					from.dubbo, from.provider = cmp.Or(from.dubbo, slice.Dubbo()), from.provider || provider
+					from.unit = cmp.Or(from.unit, slice.UnitOf(e.Details))
 					origins[at] = from
 				}
 			}
