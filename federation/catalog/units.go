@@ -81,6 +81,25 @@ func (u *Units) Cell(name string) *Cell {
 	return u.Cells[at]
 }
 
+// CellsIn returns the cells that include a cluster. It finds none for a cluster that doesn't export the service.
+func (u *Units) CellsIn(cluster string) (cells []*Cell) {
+	for _, cell := range u.Cells {
+		if cell.includes(cluster) {
+			cells = append(cells, cell)
+		}
+	}
+	return cells
+}
+
+// HasCell reports whether one of CellsIn belongs to a unit.
+func (u *Units) HasCell(unit, cluster string) bool {
+	return slices.ContainsFunc(u.Cells, func(cell *Cell) bool { return cell.Unit == unit && cell.includes(cluster) })
+}
+
+func (c *Cell) includes(cluster string) bool {
+	return slices.ContainsFunc(c.Clusters, func(of ClusterEndpoints) bool { return of.Cluster == cluster })
+}
+
 // Alike reports whether two bindings differ only in the cells' endpoints and in the wanted cells.
 func (u *Units) Alike(o *Units) bool {
 	if u == nil || o == nil || u == o {

@@ -1,6 +1,6 @@
 // Package survey checks the services of the whole estate for operators. It finds service policies without a healthy
-// endpoint, and what stays in drained centers. Each check reads the necessary part of the server's feeds and keeps
-// nothing, because servers have no permanent catalog.
+// endpoint, endpoints in the wrong cells, and what stays in drained centers. Each check reads the necessary part of the
+// server's feeds and keeps nothing, because servers have no permanent catalog.
 package survey
 
 import (
@@ -13,7 +13,7 @@ import (
 	"pentad.dev/pentad/federation/tiers"
 )
 
-// Survey holds the state of the services that have a policy, and of those that run in the given centers.
+// Survey holds the state of the services that have a policy or units, and of those that run in the given centers.
 type Survey struct {
 	declared v1alpha1.Lookup
 	catalog  *catalog.Catalog
@@ -28,6 +28,11 @@ func New(feeds *feed.Set, declared v1alpha1.Lookup, silent func(cluster string) 
 	concerned := map[string]bool{}
 	for p := range declared.Policies() {
 		concerned[p.Spec.Service] = true
+	}
+	for u := range declared.Unitizations() {
+		for _, binding := range u.Spec.Services {
+			concerned[binding.Name] = true
+		}
 	}
 	for c := range declared.Clusters() {
 		if slices.Contains(centers, c.Spec.Center) {

@@ -32,6 +32,8 @@ type endpoint struct {
 	refused string
 	// ambiguous is true if a pod of another cluster may have its address.
 	ambiguous bool
+	// withoutCell is true if its unit has no cell in its cluster.
+	withoutCell bool
 	// inside is the Registry whose cutover moves calls away from it.
 	inside string
 	state  string
@@ -59,12 +61,21 @@ func (s *service) endpointsOf(m *member, export catalog.Export) (all []*endpoint
 			if export.Bounds != nil {
 				one.refused = export.Bounds.Unused(s.name, e.Address)
 			}
+			one.withoutCell = s.lacksCell(one.unit, m.Cluster)
 			s.mark(one)
 			one.judge(none && s.merged != nil)
 			all = append(all, one)
 		}
 	}
 	return all
+}
+
+// lacksCell reports whether the service is bound to units, and an endpoint's unit has no cell in its cluster.
+func (s *service) lacksCell(unit, cluster string) bool {
+	if unit == "" || s.merged == nil || s.merged.Units == nil {
+		return false
+	}
+	return s.merged.Units.Refused == "" && !s.merged.Units.HasCell(unit, cluster)
 }
 
 // judge decides the state. Without a port, other clusters declare all its ports differently.
@@ -79,6 +90,8 @@ func (e *endpoint) judge(withoutPort bool) {
 		e.state, e.why = answers.Unused, "a pod of another cluster may have its address, so only callers in its own cluster use it"
 	case withoutPort:
 		e.state, e.why = answers.Unused, "other clusters declare its ports differently, so it serves none"
+	case e.withoutCell:
+		e.state, e.why = answers.Unused, "its unit "+e.unit+" has no cell in its cluster"
 	case e.State == modelpb.EndpointState_ENDPOINT_STATE_DRAINING:
 		e.state, e.why = answers.Draining, "it finishes its calls, and gets no new ones"
 	case e.State == modelpb.EndpointState_ENDPOINT_STATE_UNHEALTHY:

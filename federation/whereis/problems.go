@@ -52,6 +52,9 @@ func (s *service) problems() (all []answers.Problem) {
 			add(unserved(o))
 		}
 		add(answers.Unguarded, s.unguarded())
+		for _, found := range s.misplaced() {
+			add(found.Reason, found.Message)
+		}
 	} else if s.merged != nil {
 		add(answers.NoHealthyEndpoint, survey.Unserved(s.merged, s.callers))
 	}
@@ -154,6 +157,16 @@ func (s *service) unguarded() string {
 	}
 	return fmt.Sprintf("port %s: guards check only HTTP and gRPC: declare one of these protocols or, if it takes writes, give %s a Store with holdsPermit",
 		few(ports), few(units))
+}
+
+// misplaced finds endpoints that are in several cells, or in none.
+func (s *service) misplaced() []survey.Misplaced {
+	for u := range s.Declared.Unitizations() {
+		if u.Name == s.unitization {
+			return survey.MisplacedIn(s.merged, u)
+		}
+	}
+	return nil
 }
 
 // emptySubsets names the subsets of the policy that should get calls, but have no ready instance.

@@ -47,8 +47,8 @@ type Others struct {
 func (all Servers) Notices(others Others) []Notice {
 	best := cmp.Or(all.Best(), &Status{})
 	return slices.Concat(all.refused(), all.differ(), all.reconciling(), all.held(), all.clusterNotices(others), all.undeclared(others),
-		unreachable(best), planned(drains(best)), planned(maintenances(best)), redChecks(best), all.certificates(others), planned(all.pause()),
-		all.ShortPermits(), all.belowLevel())
+		unreachable(best), misplaced(best), planned(drains(best)), planned(maintenances(best)), redChecks(best), all.certificates(others),
+		planned(all.pause()), all.ShortPermits(), all.belowLevel())
 }
 
 // list returns a notice if there are lines.
@@ -127,6 +127,14 @@ func unreachable(s *Status) []Notice {
 		lines = append(lines, fmt.Sprintf("policy %s, service %s: %s", u.Policy, u.Service, u.Message))
 	}
 	return list("service policies that leave callers without a healthy endpoint", few(lines))
+}
+
+func misplaced(s *Status) []Notice {
+	var lines []string
+	for _, m := range s.Misplaced {
+		lines = append(lines, fmt.Sprintf("service %s: %s", m.Service, m.Message))
+	}
+	return list("endpoints that are in several cells, or in none", few(lines))
 }
 
 // drains says which centers are drained, and what is left there.

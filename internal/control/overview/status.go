@@ -60,6 +60,8 @@ type Status struct {
 	Serving survey.Serving `json:"serving,omitzero"`
 	// Unreachable lists policies that lead callers to no healthy endpoint.
 	Unreachable []survey.Unreachable `json:"unreachable,omitempty"`
+	// Misplaced lists the services whose endpoints are in several cells, or in none.
+	Misplaced []survey.Misplaced `json:"misplaced,omitempty"`
 	// Drains lists the drained centers, with what is left there.
 	Drains []DrainStatus `json:"drains,omitempty"`
 	// Shifts lists the traffic shifts that are approved and have not ended.

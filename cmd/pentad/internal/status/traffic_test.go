@@ -43,6 +43,16 @@ func TestStatusSaysWhichPoliciesLeadNowhere(t *testing.T) {
 	}
 }
 
+func TestStatusSaysWhichEndpointsLackAUnit(t *testing.T) {
+	var out bytes.Buffer
+	writeNotices(&out, []page{seen("a", "leader", "a", func(s *server.Status) {
+		s.Misplaced = []survey.Misplaced{{Service: "orders", Reason: survey.ReasonNoUnit, Message: "endpoints in k1 have no unit"}}
+	})})
+	if want := "  - service orders: endpoints in k1 have no unit\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("%q lacks %q", out.String(), want)
+	}
+}
+
 func TestStatusSaysHowToDeclareACluster(t *testing.T) {
 	var out bytes.Buffer
 	writeNotices(&out, []page{

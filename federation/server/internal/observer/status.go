@@ -19,6 +19,7 @@ func (s *Observer) Status() overview.Status {
 	return overview.Status{
 		Undeclared:     s.undeclared(),
 		Unreachable:    seen.unreachable,
+		Misplaced:      seen.misplaced,
 		Drains:         seen.drains,
 		Shifts:         s.shiftStatuses(),
 		Serving:        s.Serving(),

@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -36,6 +37,7 @@ type surveys struct {
 // surveyed is the result of a survey.
 type surveyed struct {
 	unreachable []survey.Unreachable
+	misplaced   []survey.Misplaced
 	drains      []overview.DrainStatus
 	// revision and feeds are from just before the survey. While they stay the same, so does the result.
 	revision uint64
@@ -108,7 +110,8 @@ func (s *surveys) start(run func(last surveyed) surveyed) <-chan struct{} {
 	return s.running
 }
 
-// surveyed returns a recent survey of the estate as this server hears it. Without policies and drained centers, there is nothing to survey.
+// surveyed returns a recent survey of the estate as this server hears it. Without policies, Unitizations and drained
+// centers, there is nothing to survey.
 func (s *Observer) surveyed(giveUp <-chan time.Time) surveyed {
 	view := s.Machine.View()
 	declared := view.Lookup()
@@ -119,12 +122,7 @@ func (s *Observer) surveyed(giveUp <-chan time.Time) surveyed {
 			drained, drains = append(drained, c.Name), append(drains, overview.DrainStatus{Center: c.Name, Drain: drain})
 		}
 	}
-	policies := false
-	for range declared.Policies() {
-		policies = true
-		break
-	}
-	if !policies && len(drained) == 0 {
+	if isEmpty(declared.Policies()) && isEmpty(declared.Unitizations()) && len(drained) == 0 {
 		return surveyed{}
 	}
 	return s.surveys.get(drains, func(last surveyed) surveyed {
@@ -134,12 +132,19 @@ func (s *Observer) surveyed(giveUp <-chan time.Time) surveyed {
 			return last
 		}
 		seen := survey.New(s.Feeds, declared, silent, drained)
-		found := surveyed{seen.Unreachable(), slices.Clone(drains), view.Revision(), feeds}
+		found := surveyed{seen.Unreachable(), seen.Misplaced(), slices.Clone(drains), view.Revision(), feeds}
 		for i, center := range drained {
 			found.drains[i].Left = seen.Left([]string{center})
 		}
 		return found
 	}, giveUp)
+}
+
+func isEmpty[T any](all iter.Seq[T]) bool {
+	for range all {
+		return false
+	}
+	return true
 }
 
 // Silent tells which clusters are silent: this server has run for long enough and heard nothing from them.
