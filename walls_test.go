@@ -60,6 +60,7 @@ var walls = []wall{
 		"unitization/switchover", "internal/control/joblease",
 	}},
 	{"federation/application", []string{"federation/feed", "federation/model", "crds", "unitization/switchover"}},
+	{"federation/application/inject", []string{"crds", "internal/control/podconfig"}},
 	{"federation/application/link", []string{"federation/feed", "federation/identity", "process/backoff", "process/peering"}},
 	{"federation/events", []string{"crds"}},
 	{"federation/hook", nil},
@@ -187,8 +188,9 @@ var walls = []wall{
 	{"sidecar", []string{
 		"internal/foundation/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization",
 		"xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve", "crds", "internal/control/joblease",
-		"internal/foundation/errorpage",
+		"internal/foundation/errorpage", "internal/control/podconfig", "xds-relay/bootstrap",
 	}},
+	{"internal/control/podconfig", nil},
 	{"client", []string{"crds", "process/backoff", "internal/foundation/mark"}},
 	{"dev", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
 	{"e2e-multicluster", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},

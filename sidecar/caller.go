@@ -21,6 +21,7 @@ const maxRefused = 16
 // callers are the credentials of the socket. They check the user of each connection, which the kernel states.
 type callers struct {
 	credentials.TransportCredentials
+	// users is nil if every user may call.
 	users []uint32
 	log   *slog.Logger
 	// complaints limits the log lines that other users can cause.
@@ -35,7 +36,7 @@ func newCallers(plain credentials.TransportCredentials, users []uint32, log *slo
 // check returns an error, and logs it, if the user of a connection may not use the sidecar.
 func (c *callers) check(raw net.Conn) error {
 	user, err := peeruser.Of(raw)
-	if err == nil && slices.Contains(c.users, user) {
+	if err == nil && (c.users == nil || slices.Contains(c.users, user)) {
 		return nil
 	}
 	if err == nil {

@@ -63,14 +63,21 @@ func RunProgram(ctx context.Context, config Config, p Program, log *slog.Logger)
 	}
 	config.Run = &run
 
-	open, serve := openSidecar, (*Sidecar).Run
+	var s *Sidecar
+	serve := (*Sidecar).Run
 	if p.Job != "" {
-		open, serve = openForJob, (*Sidecar).serveJob
+		serve = (*Sidecar).serveJob
+		s, err = openForJob(config, log)
+	} else {
+		s, err = openSidecar(config, nil, log)
 	}
-	s, err := open(config, log)
 	if err != nil {
 		return 0, err
 	}
+	return s.runProgram(ctx, p, serve)
+}
+
+func (s *Sidecar) runProgram(ctx context.Context, p Program, serve func(*Sidecar, context.Context) error) (status int, err error) {
 	if s.runner, err = s.newRunner(p); err != nil {
 		s.close()
 		return 0, err
@@ -151,11 +158,14 @@ func (s *Sidecar) openInstance() {
 
 	stores := map[string]instance.Store{}
 	for i, store := range s.config.Stores {
-		if !store.Shadow {
+		if s.pod != nil && s.pod.wrapper {
+			stores[store.Name] = followedStore{s.forwarders[i]}
+		} else if !store.Shadow {
 			stores[store.Name] = s.forwarders[i]
 		}
 	}
-	s.instance = instance.New(instance.Config{
+
+	c := instance.Config{
 		Listener: s.listeners["run"],
 		Target:   run.Target,
 		Health:   run.Health,
@@ -167,7 +177,11 @@ func (s *Sidecar) openInstance() {
 		AgentTLS: s.identity.Client(identity.RoleAgent),
 		Dir:      s.config.DataDir,
 		Log:      s.log,
-	})
+	}
+	if s.pod != nil {
+		c.Started = s.pod.started
+	}
+	s.instance = instance.New(c)
 }
 
 func (s *Sidecar) newRunner(p Program) (*runner.Runner, error) {
@@ -199,6 +213,13 @@ func (s *Sidecar) newRunner(p Program) (*runner.Runner, error) {
 
 	if s.instance != nil {
 		c.Web = s.instance
+	}
+	if s.pod != nil {
+		s.pod.adapt(&c, s.listeners["run"])
+		return runner.New(c)
+	}
+
+	if s.instance != nil {
 		s.inbound.count(netip.MustParseAddrPort(run.Target).Port(), 1)
 	}
 	if s.instance != nil && c.Candidate != nil {

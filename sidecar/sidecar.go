@@ -65,6 +65,8 @@ type Sidecar struct {
 	renewal  *join.Renewal
 	runner   *runner.Runner
 	instance *instance.Instance
+	// pod is nil outside an injected pod.
+	pod *inPod
 	// socket serves xDS, SDS, the guard and the limit, and loopback xDS only.
 	socket, loopback *grpc.Server
 	streams          atomic.Int32
@@ -75,11 +77,11 @@ func New(config Config, log *slog.Logger) (*Sidecar, error) {
 	if config.Run != nil {
 		return nil, process.Usagef("run: describes a program, and pentad sidecar starts none: use pentad run --config FILE -- COMMAND")
 	}
-	return openSidecar(config, log)
+	return openSidecar(config, nil, log)
 }
 
-func openSidecar(config Config, log *slog.Logger) (_ *Sidecar, err error) {
-	s := &Sidecar{config: config, log: log, metrics: process.NewMetrics()}
+func openSidecar(config Config, pod *inPod, log *slog.Logger) (_ *Sidecar, err error) {
+	s := &Sidecar{config: config, pod: pod, log: log, metrics: process.NewMetrics()}
 	defer func() {
 		if err != nil {
 			s.close()
@@ -91,7 +93,11 @@ func openSidecar(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 	if s.dir, err = process.OpenDataDir(config.DataDir, "sidecar "+s.identity.ID().Name); err != nil {
 		return nil, err
 	}
-	if s.listeners, err = process.Listen(config.addresses()); err != nil {
+	listening := config
+	if pod != nil && pod.wrapper {
+		listening.Stores = nil // the sidecar has these addresses, also for the pod's other containers
+	}
+	if s.listeners, err = process.Listen(listening.addresses()); err != nil {
 		return nil, err
 	}
 	if config.Renew {
@@ -136,7 +142,7 @@ func openSidecar(config Config, log *slog.Logger) (_ *Sidecar, err error) {
 
 func (s *Sidecar) serveGRPC() {
 	users := s.config.Users
-	if len(users) == 0 {
+	if len(users) == 0 && s.pod == nil { // in a pod, only Envoy's container has the socket, and its image chooses the user
 		users = []uint32{uint32(os.Getuid())}
 	}
 	xds := func(withSecrets bool) *streams {
@@ -266,7 +272,9 @@ func (s *Sidecar) serve(ctx context.Context) error {
 	if socket := s.listeners["jobs"]; socket != nil {
 		group.Go(func() error { return s.jobs.run(ctx, socket, s.callers.check) })
 	}
-	if admin := s.listeners["admin"]; admin != nil {
+	if admin := s.listeners["admin"]; s.pod != nil {
+		group.Go(func() error { return s.serveKubelet(ctx, admin) })
+	} else if admin != nil {
 		group.Go(func() error {
 			return process.Admin{Listener: admin, Metrics: s.metrics, Ready: s.ready, Status: s.status, Log: s.log}.Run(ctx)
 		})

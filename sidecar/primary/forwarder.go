@@ -23,10 +23,10 @@ import (
 	"pentad.dev/pentad/xds-relay/members/memberspb"
 )
 
-// Config configures a Forwarder. All fields except Changed are required.
+// Config configures a Forwarder. All fields except Listener and Changed are required.
 type Config struct {
 	Store Store
-	// Listener is bound to Store.Listen. Run closes it.
+	// Listener is bound to Store.Listen. Run closes it. Without one, the Forwarder only follows the primary.
 	Listener net.Listener
 	// Folder must exist. The Forwarder keeps the file store-NAME.json there.
 	Folder string
@@ -122,7 +122,9 @@ func load(path string) (c choice, err error) {
 func (f *Forwarder) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	workers.Go(func() { f.follow(ctx) })
-	workers.Go(func() { f.accept(ctx, &workers) })
+	if f.cfg.Listener != nil {
+		workers.Go(func() { f.accept(ctx, &workers) })
+	}
 	for {
 		select {
 		case <-f.unsaved:

@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -140,14 +139,6 @@ func (c Content) atSite(objects []*unstructured.Unstructured, site *v1alpha1.Sit
 		return nil, err
 	}
 	return all, c.inject(all, site)
-}
-
-// inject adds the sidecar to the copies that ask for it.
-func (c Content) inject(objects []*unstructured.Unstructured, _ *v1alpha1.Site) error {
-	if slices.ContainsFunc(objects, Injected) {
-		return errors.New("this build doesn't support the annotation " + Inject)
-	}
-	return nil
 }
 
 // giveToCell turns an object into the copy of a cell. A field of a wrong type stays, for the API server to refuse.

@@ -12,8 +12,9 @@ import (
 
 // Process is a running program with everything that it has started.
 type Process struct {
-	init     *os.Process
-	isolated bool
+	init *os.Process
+	// isolated and contained are those of the Spec.
+	isolated, contained bool
 	// control carries the numbers of signals to the init process. Closing it kills the program.
 	control *os.File
 	done    chan struct{}
@@ -52,7 +53,7 @@ func Start(spec Spec) (*Process, error) {
 		ExtraFiles:  []*os.File{theirs},
 		SysProcAttr: attributes(spec.Isolate),
 	}
-	p := &Process{isolated: spec.Isolate, control: ours, done: make(chan struct{})}
+	p := &Process{isolated: spec.Isolate, contained: spec.Contained, control: ours, done: make(chan struct{})}
 
 	started := make(chan error)
 	go p.run(cmd, started)
@@ -75,7 +76,12 @@ func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	}
 
 	_ = cmd.Wait() // the status says everything
-	p.status = exitStatus(cmd.ProcessState.Sys().(syscall.WaitStatus))
+	status := cmd.ProcessState.Sys().(syscall.WaitStatus)
+	if status.Signaled() && p.contained {
+		os.Exit(exitStatus(status)) // the init process has left orphans, and only the container's end kills them
+	}
+
+	p.status = exitStatus(status)
 	_ = p.control.Close()
 	close(p.done)
 }

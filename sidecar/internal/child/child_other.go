@@ -13,6 +13,9 @@ type Process struct{}
 // Main returns at once.
 func Main() {}
 
+// Contain returns false.
+func Contain() (bool, error) { return false, nil }
+
 // CheckIsolation returns ErrNoIsolation.
 func CheckIsolation() error { return ErrNoIsolation }
 

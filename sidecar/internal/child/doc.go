@@ -4,7 +4,8 @@
 //
 // The init process is this same executable. It adopts the program's orphans, passes signals on, and kills everything below it when its
 // parent closes a pipe or dies. That needs the init process to run. An isolated program doesn't depend on it: the init process is then
-// process 1 of a PID namespace, and the kernel kills the namespace when the parent dies. See pid_namespaces(7).
+// process 1 of a PID namespace, and the kernel kills the namespace when the parent dies. See pid_namespaces(7). In a container, Contain
+// gives the same guarantee.
 package child
 
 import "errors"
@@ -20,4 +21,6 @@ type Spec struct {
 	Env []string
 	// Isolate runs the program in a PID namespace. Without CAP_SYS_ADMIN, it also gets a user namespace, in which setuid programs don't work.
 	Isolate bool
+	// Contained says that Contain has returned true. The program then needs no namespace of its own.
+	Contained bool
 }

@@ -19,7 +19,7 @@ const (
 func (i *Instance) checkHealth(ctx context.Context) error {
 	for {
 		pause := checkEvery
-		if before := i.state(); before.runs() && !before.paused {
+		if before := i.state(); before.runs() && !before.paused && (i.cfg.Started == nil || before.phase == starting) {
 			i.record(before, i.probe(ctx))
 		}
 		if now := i.state(); now.phase == starting && time.Since(now.since) < startsWithin {
@@ -59,7 +59,10 @@ func (i *Instance) probe(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return conn.Close()
+		if err = conn.Close(); err != nil || i.cfg.Started == nil {
+			return err
+		}
+		return i.cfg.Started(ctx)
 	}
 
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+i.cfg.Target+i.cfg.Health, nil)

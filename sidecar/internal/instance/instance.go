@@ -50,6 +50,8 @@ type Config struct {
 	// Target is the program's address. Health is the path of its health check, or empty to check only that address. Host is the host that
 	// the check names, or empty.
 	Target, Health, Host string
+	// Started is set in a pod. It must pass once after each start, as well as the check of Target. Later checks are left to the kubelet.
+	Started func(context.Context) error
 	// Stores has the program's stores by name.
 	Stores map[string]Store
 	// Service and Name identify the instance at the agent. Agent is the agent's address, or empty if something else registers the instance.
@@ -68,6 +70,7 @@ type Instance struct {
 	// upstream leads to the program, and to the holder of its lease.
 	upstream *transport
 	requests atomic.Int64
+	callers  callers
 	// toCheck and toRegister have a value when their loops should look again.
 	toCheck, toRegister chan struct{}
 
@@ -93,7 +96,8 @@ func (i *Instance) Guard(g *guard.Guard) {
 
 	i.guard = g
 	i.server = &http.Server{
-		Handler:           i.handler(),
+		Handler:           i.callers.count(i.handler()),
+		ConnState:         i.callers.track,
 		Protocols:         &protocols,
 		HTTP2:             &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, MaxReceiveBufferPerConnection: connectionWindow},
 		ReadHeaderTimeout: 30 * time.Second,
@@ -185,6 +189,9 @@ func (i *Instance) Healthy() error {
 	}
 	return i.state().healthy(time.Now())
 }
+
+// Serving reports whether the program runs, and has passed its health check since its start.
+func (i *Instance) Serving() bool { return i.state().phase == serving }
 
 // Wait implements runner.Web. The program's next start may have another configuration, so it must show again that it uses its stores.
 func (i *Instance) Wait(holder string) {

@@ -2,6 +2,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,6 +59,10 @@ type Config struct {
 	Candidate *joblease.Candidate
 	// Skip makes Run return instead of waiting for a turn, and after one turn.
 	Skip bool
+	// AwaitOwn makes Skip wait while the lease names this instance. Kubernetes repeats a run that was killed, and that has left its lease.
+	AwaitOwn bool
+	// Once makes Run return after one turn, for which it waits without a limit.
+	Once bool
 	// StopTimeout is the time between SIGTERM and SIGKILL.
 	StopTimeout time.Duration
 	// Web is nil if the program takes no requests.
@@ -77,6 +82,7 @@ type Runner struct {
 	permit  limit
 	longest time.Duration
 	state   atomic.Pointer[string]
+	since   atomic.Pointer[time.Time]
 }
 
 // New checks that the program can be run in the way that the configuration asks for.
@@ -97,7 +103,7 @@ func New(cfg Config) (*Runner, error) {
 	if os.Getpid() == 1 {
 		return nil, process.Usagef("pentad run is process 1, which no timer can end: start it below an init process, as docker run --init does")
 	}
-	if r.cfg.Program.Isolate = cfg.Candidate != nil; r.cfg.Program.Isolate {
+	if r.cfg.Program.Isolate = cfg.Candidate != nil && !cfg.Program.Contained; r.cfg.Program.Isolate {
 		if err := child.CheckIsolation(); err != nil {
 			return nil, process.Usagef("single can't guarantee that the program ends in time: %w: allow unprivileged user namespaces, "+
 				"or give pentad run CAP_SYS_ADMIN, which it doesn't pass on", err)
@@ -112,6 +118,12 @@ func New(cfg Config) (*Runner, error) {
 
 // State says in a few words whether the program runs, and why not.
 func (r *Runner) State() string { return *r.state.Load() }
+
+// Since returns when the program was started. It is zero unless the program runs, and has not been asked to stop.
+func (r *Runner) Since() time.Time { return *cmp.Or(r.since.Load(), &time.Time{}) }
+
+// oneTurn reports whether the program is a job, whose exit status must say whether it has done its work.
+func (r *Runner) oneTurn() bool { return r.cfg.Skip || r.cfg.Once }
 
 // note records the state, and reports whether it has changed.
 func (r *Runner) note(state string) bool {
@@ -129,12 +141,12 @@ func (r *Runner) Run(ctx context.Context) (status int, err error) {
 		}
 
 		end, err := r.runTurn(ctx, lease)
-		r.endTurn(ctx, lease, end.killed || r.cfg.Skip && end.cause != "")
+		r.endTurn(ctx, lease, end.killed || r.oneTurn() && end.cause != "")
 
 		switch {
 		case err != nil:
 			return 0, err
-		case r.cfg.Skip && end.cause != "":
+		case r.oneTurn() && end.cause != "":
 			return 0, fmt.Errorf("%w: it was stopped because %s", ErrInterrupted, end.cause)
 		case end.cause == "" || ctx.Err() != nil:
 			return end.status, nil
@@ -168,7 +180,8 @@ func (r *Runner) awaitTurn(ctx context.Context) (lease *joblease.Run, mine bool,
 			why, holder = r.whoHasLease(err)
 		}
 
-		if r.cfg.Skip && (now.standby || errors.Is(err, joblease.ErrTaken)) {
+		taken := errors.Is(err, joblease.ErrTaken) && (!r.awaitsOwn() || time.Since(began) > skipAfter)
+		if r.cfg.Skip && (now.standby || taken) {
 			r.cfg.Log.Info("skipping this run", "reason", why)
 			return nil, false, nil
 		}
@@ -190,7 +203,7 @@ func (r *Runner) awaitTurn(ctx context.Context) (lease *joblease.Run, mine bool,
 		}
 	}
 
-	if r.cfg.Skip {
+	if r.oneTurn() {
 		return nil, false, fmt.Errorf("%w: pentad run was asked to stop before the job began", ErrInterrupted)
 	}
 
@@ -198,6 +211,12 @@ func (r *Runner) awaitTurn(ctx context.Context) (lease *joblease.Run, mine bool,
 	defer cancel()
 	r.cfg.Web.Leave(leaving)
 	return nil, false, nil
+}
+
+// awaitsOwn reports whether a scheduled run should wait for the end of the run before it.
+func (r *Runner) awaitsOwn() bool {
+	c := r.cfg.Candidate
+	return r.cfg.AwaitOwn && c.Seen().GetInstance() == c.Instance && c.Seen().GetCell() == c.Cell
 }
 
 // whoHasLease explains the last attempt to take the lease. address is where the holder takes requests, or empty.

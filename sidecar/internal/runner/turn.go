@@ -51,6 +51,9 @@ func (r *Runner) runTurn(ctx context.Context, lease *joblease.Run) (_ ending, er
 		return ending{}, fmt.Errorf("start %s: %w", r.cfg.Program.Command[0], err)
 	}
 
+	r.since.Store(new(time.Now()))
+	defer r.since.Store(nil)
+
 	r.note("running")
 	r.cfg.Log.Info("started the program", "command", r.cfg.Program.Command[0])
 	r.cfg.Web.Started()
@@ -160,6 +163,7 @@ func (t *turn) enter(now facts) {
 		t.cfg.Web.Pause(!now.leaving)
 	case terminated:
 		t.cause = now.cause()
+		t.since.Store(nil)
 		t.note("stopping, because " + t.cause)
 		t.cfg.Web.Pause(true)
 		t.program.Signal(syscall.SIGTERM)

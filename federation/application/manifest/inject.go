@@ -1,0 +1,41 @@
+package manifest
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application/inject"
+)
+
+// inject adds the sidecar to the copies that ask for it. It doesn't look at whose turn it is, so a move restarts no pod.
+func (c Content) inject(objects []*unstructured.Unstructured, site *v1alpha1.Site) error {
+	var workloads []inject.Workload
+	for _, object := range objects {
+		w := inject.Workload{Object: object, Templates: PodTemplates(object), Unit: unitOf(object)}
+		if len(w.Templates) == 0 {
+			continue
+		}
+
+		w.Name = cmp.Or(object.GetAnnotations()[CopyOf], object.GetName())
+		w.Declared = strings.TrimSuffix(ID(object), object.GetName()) + w.Name
+		if run := RunOf(object); run != RunEverywhere {
+			w.When = string(run)
+		}
+		if i := slices.IndexFunc(site.Cells, func(cell v1alpha1.SiteCell) bool { return cell.Unit == w.Unit }); i >= 0 {
+			w.Inject, w.Stores = Injected(object), site.Cells[i].Stores
+		}
+		workloads = append(workloads, w)
+	}
+
+	return inject.Into(objects, workloads, inject.Site{
+		Cluster:      site.Cluster,
+		Region:       site.Region,
+		Center:       site.Center,
+		SidecarImage: c.Cells.SidecarImage,
+		EnvoyImage:   c.Cells.EnvoyImage,
+	})
+}
