@@ -29,6 +29,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/entry"
 	"pentad.dev/pentad/cmd/pentad/internal/exit"
 	"pentad.dev/pentad/cmd/pentad/internal/gateway"
+	"pentad.dev/pentad/cmd/pentad/internal/inject"
 	"pentad.dev/pentad/cmd/pentad/internal/job"
 	"pentad.dev/pentad/cmd/pentad/internal/kubefed"
 	"pentad.dev/pentad/cmd/pentad/internal/loadtest"
@@ -120,6 +121,7 @@ report).`,
 		),
 		group("Deploy",
 			pack.NewCommand(),
+			inject.NewCommand(),
 			app.NewCommand(),
 			app.NewRemovalCommand(),
 		),

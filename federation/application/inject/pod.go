@@ -221,8 +221,8 @@ func (p *plan) checkPorts() error {
 	}
 	for _, c := range p.pod.all() {
 		for _, port := range c.Ports {
-			if port.Name == guardPortName {
-				return fmt.Errorf("container %s has a port named %s already; rename the port", c.Name, guardPortName)
+			if port.Name == GuardPortName {
+				return fmt.Errorf("container %s has a port named %s already; rename the port", c.Name, GuardPortName)
 			}
 			if isTCP(port.Protocol) {
 				used = append(used, port.ContainerPort)

@@ -15,8 +15,8 @@ import (
 	"pentad.dev/pentad/internal/control/podconfig"
 )
 
-// guardPortName names the guard's port if the application's port has no name.
-const guardPortName = "pentad-guard"
+// GuardPortName names the guard's port if the application's port has no name.
+const GuardPortName = "pentad-guard"
 
 // service is a Service, as it was before injection.
 type service struct {
@@ -43,7 +43,7 @@ type entry struct {
 
 // name returns the name of the guard's port. It takes over the application's name, so a Service leads old pods to the application and
 // new pods to the guard.
-func (e *entry) name() string { return cmp.Or(e.port.Name, guardPortName) }
+func (e *entry) name() string { return cmp.Or(e.port.Name, GuardPortName) }
 
 func namespaceOf(object *unstructured.Unstructured) string {
 	return cmp.Or(object.GetNamespace(), metav1.NamespaceDefault)

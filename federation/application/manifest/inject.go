@@ -39,3 +39,10 @@ func (c Content) inject(objects []*unstructured.Unstructured, site *v1alpha1.Sit
 		EnvoyImage:   c.Cells.EnvoyImage,
 	})
 }
+
+// NamesNewPort reports whether an object is a Service that leads to a port which only injected pods have.
+func NamesNewPort(object *unstructured.Unstructured) bool {
+	return kindOf(object) == "Service" && slices.ContainsFunc(mapsAt(object.Object, "spec", "ports"), func(port map[string]any) bool {
+		return port["targetPort"] == inject.GuardPortName
+	})
+}
