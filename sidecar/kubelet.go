@@ -75,10 +75,16 @@ func (s *Sidecar) answerProbe(mux *http.ServeMux, path string, check func(contex
 
 // podStarted returns an error until the process knows its stores and its unit. It keeps that knowledge while relays and servers are away.
 func (s *Sidecar) podStarted() error {
-	if s.guard == nil {
-		return s.storesKnown()
+	var errs []error
+	if s.guard != nil {
+		errs = append(errs, s.guard.Ready())
 	}
-	return errors.Join(s.guard.Ready(), s.storesKnown())
+	for _, f := range s.forwarders {
+		if !f.Addressless() {
+			errs = append(errs, f.Ready())
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // podReady returns why the pod should get no calls. One whose program waits for its turn is ready, so that it can hold requests.

@@ -260,7 +260,13 @@ func (p *inPod) adapt(c *runner.Config, callers net.Listener) {
 	}
 }
 
-// followedStore is a store whose connections go through the sidecar, so the wrapper can't tell whether the program uses it.
-type followedStore struct{ *primary.Forwarder }
+// podStore is a store that the pod has got from its unit. If it has no addresses, the program finds it by itself.
+type podStore struct {
+	*primary.Forwarder
+	// followed says that its connections go through the sidecar, so the wrapper doesn't see them.
+	followed bool
+}
 
-func (followedStore) Used() bool { return true }
+func (s podStore) HasPrimary() bool { return s.Addressless() || s.Forwarder.HasPrimary() }
+
+func (s podStore) Used() bool { return s.Addressless() || s.followed || s.Forwarder.Used() }

@@ -158,8 +158,8 @@ func (s *Sidecar) openInstance() {
 
 	stores := map[string]instance.Store{}
 	for i, store := range s.config.Stores {
-		if s.pod != nil && s.pod.wrapper {
-			stores[store.Name] = followedStore{s.forwarders[i]}
+		if s.pod != nil {
+			stores[store.Name] = podStore{s.forwarders[i], s.pod.wrapper}
 		} else if !store.Shadow {
 			stores[store.Name] = s.forwarders[i]
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"pentad.dev/pentad/federation/feed"
@@ -55,7 +56,7 @@ func (f *Forwarder) follow(ctx context.Context) {
 		}
 		answer, now, err := f.ask(ctx, &newest)
 		if pause = f.askEvery; err != nil {
-			if len(members) == 0 {
+			if len(members) == 0 && !f.Addressless() {
 				pause = min(pause, askAgain)
 			}
 			f.keepMembers(ctx, err)
@@ -87,6 +88,9 @@ func (f *Forwarder) keepMembers(ctx context.Context, err error) {
 		}
 		f.unknown = err
 	})
+	if f.Addressless() && f.cfg.Changed != nil {
+		f.cfg.Changed()
+	}
 }
 
 // ask gets the members from the relay. It refuses an answer from an intent that is older than newest, and otherwise updates newest.
@@ -94,6 +98,9 @@ func (f *Forwarder) ask(ctx context.Context, newest *feed.Position) (_ *membersp
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	answer, err := memberspb.NewMembersClient(f.cfg.Relay()).Get(ctx, &memberspb.GetRequest{Store: f.cfg.Store.Name})
+	if code := status.Code(err); code == codes.OK || code == codes.FailedPrecondition {
+		f.addressless.Store(code == codes.FailedPrecondition)
+	}
 	if err != nil {
 		return nil, nil, errors.New(status.Convert(err).Message())
 	}

@@ -51,6 +51,8 @@ type Forwarder struct {
 	connections atomic.Int64
 	// used says that a client has connected since the start, or since Forget.
 	used atomic.Bool
+	// addressless is the result of Addressless.
+	addressless atomic.Bool
 	// gaveUp is when a client last waited for the primary in vain. It is nil once another has reached it.
 	gaveUp atomic.Pointer[time.Time]
 
@@ -201,6 +203,9 @@ func (f *Forwarder) currentRoute() *route {
 
 // HasPrimary reports whether new connections go to a member at once.
 func (f *Forwarder) HasPrimary() bool { return f.currentRoute().to != member{} }
+
+// Addressless reports whether a relay has said that the Store's driver declares no addresses, as the driver webhook doesn't.
+func (f *Forwarder) Addressless() bool { return f.addressless.Load() }
 
 // Unreachable reports whether the last client, a short while ago, has waited for the primary in vain.
 func (f *Forwarder) Unreachable() bool {
