@@ -38,6 +38,9 @@ var eventually = await.Poll{Within: patience, Every: 2 * time.Millisecond}.Must
 
 func TestMain(m *testing.M) {
 	Main()
+	if text, ok := os.LookupEnv(asContainer); ok {
+		runAsContainer(text)
+	}
 	if text, ok := os.LookupEnv(asRun); ok {
 		var config Config
 		if err := json.Unmarshal([]byte(text), &config); err != nil {

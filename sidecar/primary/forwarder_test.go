@@ -216,3 +216,16 @@ func TestThePortOfAShadowLeadsOnlyToTheDeclaredServer(t *testing.T) {
 	declare(nil)
 	c.gets("")
 }
+
+func TestAStoreWithAWebhookIsKnownToHaveNoAddresses(t *testing.T) {
+	e := newEstate(t)
+	value := []byte(`{"spec": {"members": [{"center": "a", "webhook": {"url": "http://a.example"}}]}}`)
+	_, err := e.intent.Commit(feed.Change{Kind: "Store", Key: "orders", Value: value})
+	e.must(err)
+
+	f, _ := e.forwarder()
+	e.eventually("the relay has said so", f.Addressless)
+
+	e.declare(e.a, e.b)
+	e.eventually("the store has addresses", func() bool { return !f.Addressless() && f.HasPrimary() })
+}

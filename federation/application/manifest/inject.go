@@ -15,12 +15,14 @@ import (
 func (c Content) inject(objects []*unstructured.Unstructured, site *v1alpha1.Site) error {
 	var workloads []inject.Workload
 	for _, object := range objects {
-		w := inject.Workload{Object: object, Templates: PodTemplates(object), Unit: unitOf(object)}
+		w := inject.Workload{Object: object, Templates: PodTemplates(object)}
 		if len(w.Templates) == 0 {
 			continue
 		}
 
-		w.Name = cmp.Or(object.GetAnnotations()[CopyOf], object.GetName())
+		// GetLabels and GetAnnotations return nothing if any value is a number.
+		w.Unit, _, _ = unstructured.NestedString(object.Object, "metadata", "labels", v1alpha1.LabelUnit)
+		w.Name = cmp.Or(Annotation(object, CopyOf), object.GetName())
 		w.Declared = strings.TrimSuffix(ID(object), object.GetName()) + w.Name
 		if run := RunOf(object); run != RunEverywhere {
 			w.When = string(run)

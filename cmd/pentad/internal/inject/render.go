@@ -15,6 +15,7 @@ import (
 
 	"pentad.dev/pentad/cmd/pentad/internal/pack"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application/inject"
 	"pentad.dev/pentad/federation/application/manifest"
 )
 
@@ -105,6 +106,8 @@ func check(documents []pack.Document, to target, warn func(string, ...any)) erro
 		switch {
 		case d.GetAnnotations()[manifest.CopyOf] != "":
 			return fmt.Errorf("%s is a cell's copy already: give this command the original objects, not its own output", id)
+		case injected && to.cells.SidecarImage == "" && manifest.Annotation(d.Unstructured, inject.SidecarImage) == "":
+			return fmt.Errorf("%s needs the sidecar's image: name it with --sidecar-image, or in spec.workloads.sidecarImage of the Estate", id)
 		case injected && d.GetName() == "":
 			return fmt.Errorf("%s needs metadata.name to be injected: replace generateName", id)
 		case !injected && declared && slices.Contains([]manifest.Run{manifest.RunActive, manifest.RunSingle}, run):
