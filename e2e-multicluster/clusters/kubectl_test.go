@@ -76,7 +76,7 @@ func TestKubectlAndOrdersUseTheAgentsOwnConnection(t *testing.T) {
 	f.must(c.Apply(f.within(), text))
 	pentad("app show orders", "RolledOut")
 	pentad("app pods orders", `AGE\n(hz-a-k8s +default +orders-\S+ +1/1 +Running .*\n){2}status 0`)
-	f.serves(c, "/api/v1/namespaces/pentad-system/configmaps", "pentad-release-")
+	f.serves(c, "/api/v1/namespaces/pentad-system/configmaps", "pentad-releases-")
 
 	t.Log("a silent cluster is named")
 	f.asMember("scale deployment pentad-agent -n pentad-system --replicas 0")

@@ -3,7 +3,6 @@ package applications
 import (
 	"context"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -12,41 +11,30 @@ import (
 	"pentad.dev/pentad/process/backoff"
 )
 
-// contentPrefix and a digest are the name of a release on the Shelf.
-const contentPrefix = "pentad-release-"
-
 // contents keeps the releases that the orders name, compressed. It stores them in the background: a digest can't be out of date.
 type contents struct {
 	cfg       Config
-	needed    atomic.Pointer[orders]
+	needed    atomic.Pointer[[pages]*orders]
 	downloads downloads
+	// stored is what the Shelf has, by name. It belongs to restore, and then to run.
+	stored map[string]bundle
 
 	mu       sync.Mutex
-	byDigest map[string]content
-}
-
-type content struct {
-	encoded []byte
-	stored  bool
+	byDigest bundle
 }
 
 func newContents(cfg Config) *contents {
-	return &contents{cfg: cfg, byDigest: map[string]content{}, downloads: downloads{byDigest: map[string]*download{}}}
+	return &contents{cfg: cfg, stored: map[string]bundle{}, byDigest: bundle{}, downloads: downloads{byDigest: map[string]*download{}}}
 }
 
 func (c *contents) restore(values map[string][]byte) {
-	for name, value := range values {
-		if digest, ok := strings.CutPrefix(name, contentPrefix); ok {
-			c.set(digest, content{encoded: value, stored: true})
-		}
-	}
-}
-
-func (c *contents) set(digest string, to content) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byDigest[digest] = to; to.encoded == nil {
-		delete(c.byDigest, digest)
+	for name, value := range values {
+		if b := decodeBundle(name, value); b != nil {
+			c.stored[name] = b
+			maps.Copy(c.byDigest, b)
+		}
 	}
 }
 
@@ -55,7 +43,7 @@ func (c *contents) Content(ctx context.Context, application, digest string) (man
 	c.mu.Lock()
 	kept := c.byDigest[digest]
 	c.mu.Unlock()
-	if decoded, err := manifest.Decode(kept.encoded, digest); err == nil {
+	if decoded, err := manifest.Decode(kept, digest); err == nil {
 		return decoded, nil
 	}
 
@@ -77,7 +65,9 @@ func (c *contents) fetch(ctx context.Context, application, digest string) ([]byt
 		return nil, err
 	}
 
-	c.set(digest, content{encoded: encoded})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byDigest[digest] = encoded
 	return encoded, nil
 }
 
@@ -93,30 +83,39 @@ func (c *contents) run(ctx context.Context) {
 
 // sync stores the releases that orders name, and deletes the others. It stops at the first error; the next call has another order.
 func (c *contents) sync(ctx context.Context) error {
+	for name, b := range arrange(c.stored, c.keepNeeded()) {
+		if b.equal(c.stored[name]) {
+			continue
+		}
+		if err := c.cfg.Shelf.Put(ctx, name, b.encode(name)); err != nil {
+			c.stored[name] = unknownBundle
+			return err
+		}
+
+		c.stored[name] = b
+		if len(b) == 0 {
+			delete(c.stored, name)
+		}
+	}
+	return nil
+}
+
+// keepNeeded forgets the releases that no order names, and returns a copy of the rest.
+func (c *contents) keepNeeded() bundle {
 	c.mu.Lock()
-	all := maps.Clone(c.byDigest)
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+
 	needed := map[string]bool{}
-	for _, order := range *c.needed.Load() {
-		for _, v := range []*v1alpha1.Variant{order.Run, order.Canary, order.Next} {
-			if v != nil {
-				needed[v.Digest] = true
+	for _, p := range c.needed.Load() {
+		for _, order := range p.get() {
+			for _, v := range []*v1alpha1.Variant{order.Run, order.Canary, order.Next} {
+				if v != nil {
+					needed[v.Digest] = true
+				}
 			}
 		}
 	}
 	c.downloads.keepOnly(needed)
-
-	for digest, kept := range all {
-		if !needed[digest] {
-			kept = content{}
-		}
-		if kept.stored {
-			continue
-		}
-		if err := c.cfg.Shelf.Put(ctx, contentPrefix+digest, kept.encoded); err != nil {
-			return err
-		}
-		c.set(digest, content{encoded: kept.encoded, stored: true})
-	}
-	return nil
+	maps.DeleteFunc(c.byDigest, func(digest string, _ []byte) bool { return !needed[digest] })
+	return maps.Clone(c.byDigest)
 }

@@ -48,20 +48,20 @@ type Courier struct {
 	*contents
 	*reports
 	cfg     Config
-	wanted  atomic.Pointer[page]
+	wanted  atomic.Pointer[intent]
 	changed chan struct{}
 }
 
 // New returns a Courier that has no orders yet.
 func New(cfg Config) *Courier {
 	c := &Courier{cfg: cfg, contents: newContents(cfg), reports: newReports(cfg), changed: make(chan struct{}, 1)}
-	c.wanted.Store(&page{})
+	c.wanted.Store(&intent{})
 	return c
 }
 
 // Apply applies a batch of the intent. Only one goroutine may call it.
 func (c *Courier) Apply(b feed.Batch) {
-	c.wanted.Store(new(c.wanted.Load().after(b, c.cfg.Cluster, c.cfg.Log)))
+	c.wanted.Store(c.wanted.Load().after(b, c.cfg.Cluster, c.cfg.Log))
 	select {
 	case c.changed <- struct{}{}:
 	default:
@@ -77,28 +77,16 @@ func (c *Courier) Run(ctx context.Context, applier Applier) error {
 	defer c.querying.Wait()
 	defer c.downloads.stop()
 	group, ctx := errgroup.WithContext(ctx)
-	var given orders
+	var given [pages]*orders
 	deliver := func() {
-		wanted := *c.wanted.Load()
-		c.setWaiting(wanted.Orders, b.update(ctx, wanted))
-		next := b.all()
+		wanted := c.wanted.Load()
+		c.setWaiting(wanted, b.update(ctx, wanted))
+		next := b.inForce()
 		c.contents.needed.Store(&next)
-		for key := range given {
-			if next[key] == nil {
-				c.setQueries(ctx, key, nil)
-				applier.Set(key, nil)
+		for i := range next {
+			if next[i] != given[i] {
+				c.give(ctx, applier, given[i].get(), next[i].get())
 			}
-		}
-		var changed []string
-		for key, order := range next {
-			c.setQueries(ctx, key, order)
-			if !sameWork(order, given[key]) {
-				changed = append(changed, key)
-			}
-		}
-		slices.Sort(changed) // an application takes its objects over before the removal of an earlier one with its name
-		for _, key := range changed {
-			applier.Set(key, next[key])
 		}
 		given = next
 	}
@@ -114,6 +102,28 @@ func (c *Courier) Run(ctx context.Context, applier Applier) error {
 		deliver()
 	}
 	return group.Wait()
+}
+
+// give tells the Applier how the orders of a page have changed.
+func (c *Courier) give(ctx context.Context, applier Applier, given, next orders) {
+	for key := range given {
+		if next[key] == nil {
+			c.setQueries(ctx, key, nil)
+			applier.Set(key, nil)
+		}
+	}
+
+	var changed []string
+	for key, order := range next {
+		c.setQueries(ctx, key, order)
+		if !sameWork(order, given[key]) {
+			changed = append(changed, key)
+		}
+	}
+	slices.Sort(changed) // an application takes its objects over before the removal of an earlier one with its name
+	for _, key := range changed {
+		applier.Set(key, next[key])
+	}
 }
 
 // wait waits a limited time for a change of the intent. It returns false if ctx has ended.
@@ -135,9 +145,11 @@ func (c *Courier) load(ctx context.Context, b *book) bool {
 			c.contents.restore(values)
 			return true
 		}
-		wanted, waiting := c.wanted.Load().Orders, map[string]error{}
-		for key := range wanted {
-			waiting[key] = fmt.Errorf("the agent can't read the orders that it has stored in its cluster: %w", err)
+		wanted, waiting := c.wanted.Load(), map[string]error{}
+		for _, p := range wanted.pages {
+			for key := range p.get() {
+				waiting[key] = fmt.Errorf("the agent can't read the orders that it has stored in its cluster: %w", err)
+			}
 		}
 		c.setWaiting(wanted, waiting)
 		if !backoff.Sleep(ctx, retryEvery) {

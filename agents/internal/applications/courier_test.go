@@ -91,7 +91,7 @@ func (s *scene) Put(_ context.Context, name string, value []byte) error {
 func (s *scene) Run(context.Context) error { return nil }
 
 func (s *scene) Set(key string, o *application.Order) {
-	if o != nil {
+	if o != nil && o.Run != nil {
 		key += fmt.Sprint("=", o.Run.Number)
 	}
 	s.locked(func() { s.sets = append(s.sets, key) })
@@ -119,7 +119,7 @@ func (s *scene) gets(want ...string) {
 	synctest.Wait()
 	var got []string
 	s.locked(func() { got, s.sets = s.sets, nil })
-	if !slices.Equal(got, want) {
+	if slices.Sort(got); !slices.Equal(got, want) {
 		s.t.Fatalf("the Applier got %q, want %q", got, want)
 	}
 }
@@ -147,12 +147,12 @@ func TestARestartedAgentHasOrdersAndContentButNoReports(t *testing.T) {
 		if got := s.report("shop"); got.UID != "" {
 			t.Errorf("got the old report %+v", got)
 		}
-		s.locked(func() { s.shelf[contentPrefix+release.Digest()] = []byte("damaged") })
+		s.locked(func() { s.shelf[bundlePrefix+"0"] = []byte("damaged") })
 		s.restart()
 		content(2)
 		s.intent(1, 10)
 		s.gets("shop")
-		if s.shelf[contentPrefix+release.Digest()] != nil {
+		if s.shelf[bundlePrefix+"0"] != nil {
 			t.Error("a release without an order is still stored")
 		}
 		s.restart()
@@ -218,6 +218,35 @@ func TestManyOrdersNeedFewWrites(t *testing.T) {
 		if s.puts != pages+1 {
 			t.Errorf("got %d writes, want %d", s.puts, pages+1)
 		}
+	})
+}
+
+func TestOnlyAnOrderThatChangesTheClusterWaitsForItsWrite(t *testing.T) {
+	inScene(t, func(t *testing.T, s *scene) {
+		tried, provisional, good, pulled := order("shop", 1), order("shop", 1), order("shop", 1), order("shop", 1)
+		tried.Run, tried.Next = nil, tried.Run
+		provisional.Provisional = true
+		pulled.Next, pulled.Pull = order("shop", 2).Run, true
+		triedAgain := pulled
+		triedAgain.Pull = false
+
+		for i, step := range []struct {
+			order  application.Order
+			writes int
+		}{{tried, 0}, {provisional, 1}, {good, 1}, {triedAgain, 1}, {pulled, 2}, {order("shop", 2), 3}} {
+			s.intent(1, uint64(i+1), step.order)
+			synctest.Wait()
+			if len(s.sets) != i+1 || s.puts != step.writes {
+				t.Fatalf("step %d: got the orders %q after %d writes, want %d writes", i, s.sets, s.puts, step.writes)
+			}
+		}
+
+		// What may wait is stored soon.
+		s.sets = nil
+		s.intent(1, 7, order("shop", 2), application.Order{Application: "new", UID: "u", Assignment: tried.Assignment})
+		s.gets("new")
+		s.restart()
+		s.gets("new", "shop=2")
 	})
 }
 

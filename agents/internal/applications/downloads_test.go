@@ -36,7 +36,7 @@ func TestADownloadContinuesWhenItsCallerStopsWaiting(t *testing.T) {
 func TestADownloadEndsWhenNoOrderNeedsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := slowContents()
-		c.needed.Store(&orders{})
+		c.needed.Store(&[pages]*orders{})
 		time.AfterFunc(time.Second, func() { _ = c.sync(t.Context()) })
 
 		if _, err := c.Content(t.Context(), "shop", release.Digest()); err == nil {

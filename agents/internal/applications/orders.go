@@ -3,6 +3,7 @@ package applications
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -14,7 +15,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
+	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/manifest"
 	"pentad.dev/pentad/federation/feed"
@@ -25,6 +28,8 @@ const (
 	pages = 16
 	// maxPage limits a page after decompression, in bytes.
 	maxPage = 64 << 20
+	// storeWithin is how long a change that needn't be stored first waits for another write of its page.
+	storeWithin = 2 * time.Second
 )
 
 // Shelf keeps values for the agent's next process. Put deletes the value if it is nil.
@@ -47,27 +52,52 @@ type page struct {
 	Orders orders        `json:"orders"`
 }
 
-// after returns the cluster's orders after a batch. An order that must not be carried out is nil: the one before it stays in force.
-func (p page) after(b feed.Batch, cluster string, log *slog.Logger) page {
-	next := page{At: b.To, Orders: orders{}}
-	if !b.Reset {
-		maps.Copy(next.Orders, p.Orders)
+// intent has the cluster's orders as of a position. A page that a batch doesn't change keeps its pointer, so the work for a batch doesn't
+// grow with the number of applications. An order that must not be carried out is nil: the one before it stays in force.
+type intent struct {
+	at    feed.Position
+	pages [pages]*orders
+}
+
+func (o *orders) get() orders {
+	if o == nil {
+		return nil
 	}
+	return *o
+}
+
+func (in *intent) order(key string) *application.Order { return in.pages[pageOf(key)].get()[key] }
+
+// after returns the intent after a batch.
+func (in *intent) after(b feed.Batch, cluster string, log *slog.Logger) *intent {
+	next := &intent{at: b.To}
+	if !b.Reset {
+		next.pages = in.pages
+	}
+
 	for _, r := range b.Records {
 		key, own := strings.CutPrefix(r.Key, cluster+"/")
 		if r.Kind != application.KindAssignment || !own {
 			continue
 		}
+		i := pageOf(key)
+		if next.pages[i] == nil || next.pages[i] == in.pages[i] {
+			copied := orders{}
+			maps.Copy(copied, next.pages[i].get())
+			next.pages[i] = &copied
+		}
+
+		changed := *next.pages[i]
 		if r.Value == nil {
-			delete(next.Orders, key)
+			delete(changed, key)
 			continue
 		}
-		next.Orders[key] = nil
+		changed[key] = nil
 		order, err := application.DecodeOrder(r.Key, r.Value)
 		if err != nil {
 			log.Error("can't use a record of the intent; the last good one stays in force", "kind", r.Kind, "key", r.Key, "error", err)
 		} else if order.Incarnation == "" || order.Incarnation == strconv.FormatUint(b.To.Incarnation, 10) { // otherwise it comes from a backup
-			next.Orders[key] = &order
+			changed[key] = &order
 		}
 	}
 	return next
@@ -102,68 +132,138 @@ func pageOf(key string) uint32 {
 
 func pageName(i int) string { return fmt.Sprintf("pentad-orders-%d", i) }
 
-// book has the orders in force. An order comes into force only after it is stored, so no later process goes back to an earlier one.
+// book has the orders in force. An order that changes the cluster comes into force only after it is stored, so no later process goes
+// back to an earlier one.
 type book struct {
 	// shelf is nil in an agent that doesn't deploy.
-	shelf Shelf
-	pages [pages]page
-	// failed has the error of each page's last write. Such a write may have been applied.
-	failed [pages]error
+	shelf  Shelf
+	sheets [pages]sheet
+}
+
+// sheet is the state of one page.
+type sheet struct {
+	at feed.Position
+	// inForce is replaced, and never changed. It was made from source, a page of the intent, unless followed is false.
+	inForce, source *orders
+	followed        bool
+	// stored is what the Shelf has. It may lack changes that can wait; the oldest of them is from the time since.
+	stored orders
+	since  time.Time
+	// failed is the error of the last write. Such a write may have been applied.
+	failed error
 }
 
 func (b *book) restore(values map[string][]byte, log *slog.Logger) {
-	for i := range b.pages {
-		if value, ok := values[pageName(i)]; ok {
-			if b.pages[i], b.failed[i] = decodePage(value); b.failed[i] != nil {
-				log.Error("stored orders are damaged: their applications wait for a server", "name", pageName(i), "error", b.failed[i])
-			}
+	for i := range b.sheets {
+		value, ok := values[pageName(i)]
+		if !ok {
+			continue
 		}
+		p, err := decodePage(value)
+		if err != nil {
+			log.Error("stored orders are damaged: their applications wait for a server", "name", pageName(i), "error", err)
+		}
+		b.sheets[i] = sheet{at: p.At, inForce: &p.Orders, stored: p.Orders, failed: err}
 	}
 }
 
 // update brings the wanted orders into force. It returns the reason for each key whose order has to wait.
-func (b *book) update(ctx context.Context, wanted page) map[string]error {
-	var next [pages]page
-	for i, p := range b.pages {
-		if wanted.At.IsZero() || wanted.At.Incarnation == p.At.Incarnation && wanted.At.Before(p.At) {
+func (b *book) update(ctx context.Context, wanted *intent) map[string]error {
+	for _, s := range b.sheets {
+		if wanted.at.IsZero() || wanted.at.Incarnation == s.at.Incarnation && wanted.at.Before(s.at) {
 			return nil // no server has answered, or only one that is behind
 		}
-		next[i] = page{At: wanted.At, Orders: orders{}}
 	}
-	for key, order := range wanted.Orders {
-		if order == nil {
-			order = b.pages[pageOf(key)].Orders[key]
-		}
-		if order != nil {
-			next[pageOf(key)].Orders[key] = order
-		}
-	}
+
+	var next [pages]orders
 	var writes sync.WaitGroup
-	for i, p := range next {
-		if b.shelf != nil && (b.failed[i] != nil || !maps.EqualFunc(p.Orders, b.pages[i].Orders, sameWork)) {
-			writes.Go(func() { b.failed[i] = b.shelf.Put(ctx, pageName(i), p.encode()) })
+	for i := range b.sheets {
+		s := &b.sheets[i]
+		overdue := !s.since.IsZero() && time.Since(s.since) >= storeWithin
+		if s.followed && s.source == wanted.pages[i] && s.failed == nil && !overdue {
+			s.at = wanted.at
+			continue
+		}
+
+		next[i] = s.following(wanted.pages[i].get())
+		switch {
+		case b.shelf == nil, s.failed == nil && maps.EqualFunc(next[i], s.stored, sameWork):
+			s.stored, s.since = next[i], time.Time{}
+		case s.failed == nil && !overdue && s.mayWait(next[i]):
+			s.since = cmp.Or(s.since, time.Now())
+		default:
+			writes.Go(func() {
+				if s.failed = b.shelf.Put(ctx, pageName(i), page{At: wanted.at, Orders: next[i]}.encode()); s.failed == nil {
+					s.stored, s.since = next[i], time.Time{}
+				}
+			})
 		}
 	}
 	writes.Wait()
+
 	waiting := map[string]error{}
-	for i, p := range next {
-		if b.failed[i] == nil {
-			b.pages[i] = p
-			continue
-		}
-		for key, order := range p.Orders {
-			if !sameWork(order, b.pages[i].Orders[key]) {
-				waiting[key] = fmt.Errorf("the agent can't store the new order in its cluster: %w", b.failed[i])
+	for i, all := range next {
+		switch s := &b.sheets[i]; {
+		case all == nil:
+		case s.failed == nil:
+			s.at, s.inForce, s.source, s.followed = wanted.at, &all, wanted.pages[i], true
+		default:
+			for key, order := range all {
+				if !sameWork(order, s.inForce.get()[key]) {
+					waiting[key] = fmt.Errorf("the agent can't store the new order in its cluster: %w", s.failed)
+				}
 			}
 		}
 	}
 	return waiting
 }
 
-func (b *book) all() orders {
-	all := orders{}
-	for _, p := range b.pages {
-		maps.Copy(all, p.Orders)
+// following returns the orders that a page of the intent asks for.
+func (s *sheet) following(wanted orders) orders {
+	next := orders{}
+	for key, order := range wanted {
+		if order = cmp.Or(order, s.inForce.get()[key]); order != nil {
+			next[key] = order
+		}
+	}
+	return next
+}
+
+// mayWait reports whether a process that has only the stored orders would undo nothing that the next ones do.
+func (s *sheet) mayWait(next orders) bool {
+	for key := range s.stored {
+		if next[key] == nil {
+			return false
+		}
+	}
+
+	for key, order := range next {
+		stored := s.stored[key]
+		if stored == order {
+			continue
+		}
+		if stored == nil {
+			stored = new(*order)
+			stored.Assignment = v1alpha1.Assignment{Cluster: order.Cluster}
+		}
+
+		// A dry run changes nothing, and a provisional order only deletes less.
+		harmless := *order
+		harmless.Provisional = order.Provisional || stored.Provisional
+		if !order.Pull {
+			harmless.Next = stored.Next
+		}
+		if !sameWork(&harmless, stored) {
+			return false
+		}
+	}
+	return true
+}
+
+// inForce returns the orders in force, by page. A page may be nil.
+func (b *book) inForce() (all [pages]*orders) {
+	for i, s := range b.sheets {
+		all[i] = s.inForce
 	}
 	return all
 }

@@ -61,13 +61,13 @@ func (r *reports) Report(key string, report *application.Report) {
 	r.write(key)
 }
 
-func (r *reports) setWaiting(wanted orders, reasons map[string]error) {
+func (r *reports) setWaiting(wanted *intent, reasons map[string]error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before := r.waiting
 	r.waiting = map[string]application.Report{}
 	for key, err := range reasons {
-		if order := wanted[key]; order != nil {
+		if order := wanted.order(key); order != nil {
 			r.waiting[key] = application.Report{UID: order.UID, Unknown: line(err.Error())}
 			r.write(key)
 		}

@@ -32,6 +32,13 @@ func enter(at *v1alpha1.RolloutState, activity string, now time.Time) {
 	at.Activity, at.Since = activity, metav1.NewTime(now.UTC().Truncate(time.Second))
 }
 
+// AwaitsReports reports whether only reports, silence or the deadline can end a rollout's present activity, and no shorter timer.
+func AwaitsReports(s *v1alpha1.ApplicationStatus) bool {
+	hasCanary := func(a v1alpha1.Assignment) bool { return a.Canary != nil }
+	return s.Rollout != nil && slices.Contains([]string{checking, pulling, updating}, s.Rollout.Activity) &&
+		!slices.ContainsFunc(s.Clusters, hasCanary)
+}
+
 // fail gives the newest release up.
 func fail(s *v1alpha1.ApplicationStatus, why string) {
 	s.Phase, s.Failure, s.Rollout = v1alpha1.ApplicationRollingBack, shorten(why), nil

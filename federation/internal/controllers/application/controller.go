@@ -22,6 +22,8 @@ const (
 	// Silence and time cause no event, so the leader looks again after busyInterval during a rollout, and otherwise after idleInterval.
 	busyInterval = time.Second
 	idleInterval = 5 * time.Second
+	// A rollout that has waited for reports for longWait counts as idle. Otherwise the work for a queue of them would grow with its square.
+	longWait = 10 * time.Second
 	// Those times are rounded down to a tick, so that many applications share one wake-up.
 	tick = 250 * time.Millisecond
 	// Conditions are written when they have differed for conditionDelay. A new message alone is written at most once in messageInterval.
@@ -119,7 +121,8 @@ func (c *reconciler) reconcile(_ context.Context, r request) (contract.Result, e
 	if c.created = next.Releases != o.Status.Releases; c.created {
 		result.Owned = []v1alpha1.Object{releases.create(next.Release)}
 	}
-	if next.Rollout != nil || next.Phase == v1alpha1.ApplicationRollingBack || !c.differs.IsZero() {
+	queued := rollout.AwaitsReports(next) && r.Now.Sub(next.Rollout.Since.Time) >= longWait
+	if next.Rollout != nil && !queued || next.Phase == v1alpha1.ApplicationRollingBack || r.Now.Sub(c.differs) < conditionDelay {
 		result.RequeueAfter = busyInterval
 	}
 	result.RequeueAfter -= r.Now.Sub(r.Now.Truncate(tick))
