@@ -31,20 +31,35 @@ type deploying struct{ *federation }
 // deploy starts a cluster in each center, with the center's name, and servers in the first centers. The agents have the role edit in the
 // namespace default, whose Services are exported.
 func deploy(t testing.TB, servers int, places ...process.Place) *deploying {
+	return deployBuild(t, "", servers, places...)
+}
+
+// deployBuild is deploy with another executable for servers, agents and relays. Without one, they run today's.
+func deployBuild(t testing.TB, executable string, servers int, places ...process.Place) *deploying {
 	suite.Need(t, suite.Command("kubectl", "kubectl 1.24 or later"))
 	began := time.Now()
 	var specs []kube.Spec
 	for _, p := range places {
 		specs = append(specs, kube.Spec{Name: p.Center, Region: p.Region, Zone: p.Center})
 	}
-	w := &world{TB: t, Provider: providers.New(t), validity: time.Hour}
+	w := &world{TB: t, Provider: providers.New(t), validity: time.Hour, servers: executable}
 	w.clusters = providers.Start(t, w.Provider, specs...)
 	d := &deploying{w.federate(places[:servers]...)}
 	t.Cleanup(d.explainFailure)
 	for _, p := range places[servers:] {
 		d.hub(fmt.Sprintf("apiVersion: pentad.dev/v1alpha1\nkind: Center\nmetadata: {name: %s}\nspec: {region: %s}", p.Center, p.Region), "apply --server-side -f -")
 	}
-	d.must(d.each(func(ctx context.Context, c providers.Cluster) error { return d.install(ctx, c, c.Name(), "--deploy") }))
+
+	image := pentadImage
+	if executable != "" {
+		image = "pentad.test/pentad:earlier"
+		archive := filepath.Join(t.TempDir(), "earlier.tar")
+		d.must(kube.WriteImage(archive, image, executable))
+		d.must(d.each(func(ctx context.Context, c providers.Cluster) error { return c.Load(ctx, archive) }))
+	}
+	d.must(d.each(func(ctx context.Context, c providers.Cluster) error {
+		return d.install(ctx, c, c.Name(), "--deploy", "--image", image)
+	}))
 	for _, c := range d.clusters {
 		d.member(c.Name(), "", "create rolebinding pentad-deployer --clusterrole=edit --serviceaccount=default:pentad-deployer")
 	}

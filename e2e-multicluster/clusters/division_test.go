@@ -3,6 +3,7 @@
 package clusters
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"os/exec"
@@ -51,8 +52,12 @@ spec:
 // dividing is an estate with the clusters sh-a and hz-a, in this order, and a server in sh-a.
 type dividing struct{ *deploying }
 
-func newDividing(t *testing.T) dividing {
-	d := dividing{deploy(t, 1, process.Place{Region: "shanghai", Center: "sh-a"}, process.Place{Region: "hangzhou", Center: "hz-a"})}
+func newDividing(t *testing.T) dividing { return dividingWith(t, "") }
+
+// dividingWith starts the estate with another executable than today's, unless that is empty.
+func dividingWith(t *testing.T, executable string) dividing {
+	places := []process.Place{{Region: "shanghai", Center: "sh-a"}, {Region: "hangzhou", Center: "hz-a"}}
+	d := dividing{deployBuild(t, executable, 1, places...)}
 	sleep, err := exec.LookPath("sleep")
 	d.must(err)
 	d.loadPrograms(image.Image{Name: "pentad.test/sleep:1", Container: image.Container{Env: []string{"PATH=/"}}}, map[string]string{"/sleep": sleep})
@@ -101,6 +106,7 @@ func TestDivision(t *testing.T) {
 	d.step("autoscaler", d.withAutoscaler)
 	d.step("drain", d.drainCenter)
 	d.step("volumes", d.drainWithVolumes)
+	d.step("whole", d.workingWhole)
 	d.step("silence", d.coverSilence)
 	d.step("full", d.fullCluster)
 	d.step("schedule", d.bySchedule)
@@ -192,6 +198,57 @@ func (d dividing) drainWithVolumes() {
 
 	d.pentad("center undrain hz-a")
 	d.pentad("app delete db --now")
+}
+
+// storefront are four of Online Boutique's services. Divided one by one between sh-a and hz-a, they land apart.
+var storefront = []string{"frontend", "cartservice", "adservice", "currencyservice"}
+
+// storefrontWith returns a Deployment and a Service for each of storefront. All but the first have one replica.
+func storefrontWith(frontends int) string {
+	var all []string
+	for i, name := range storefront {
+		replicas := 1
+		if i == 0 {
+			replicas = frontends
+		}
+		all = append(all, sleepers(name, replicas, "v1")+strings.ReplaceAll(serviceOfUnit, "orders", name))
+	}
+	return strings.Join(all, "---")
+}
+
+// reachesOneWhole waits until one cluster runs all of storefront, and the other one nothing.
+func (d dividing) reachesOneWhole() {
+	d.Helper()
+	d.must(kube.Until(d.within(), func() error {
+		want := "1/1 0/0"
+		if d.compare(storefront[0], want) != nil {
+			want = "0/0 1/1"
+		}
+
+		var errs []error
+		for _, name := range storefront {
+			errs = append(errs, d.compare(name, want))
+		}
+		return errors.Join(errs...)
+	}))
+}
+
+func (d dividing) workingWhole() {
+	d.declare("shop", "placement: {}\ndivision: {}")
+	d.release("shop", storefrontWith(1))
+	d.wait("shop")
+	d.reachesOneWhole()
+
+	d.release("shop", storefrontWith(2))
+	d.wait("shop")
+	for _, name := range storefront {
+		d.must(d.compare(name, "1/1 1/1"))
+	}
+
+	d.declare("shop", "placement: {}\ndivision: {shares: [{in: {names: [sh-a]}, target: {name: cartservice}, max: 0}, {in: {}}]}")
+	d.prints("app show shop", "cluster sh-a gets .* but no replica of Deployment.apps/default/cartservice")
+	d.hub("", "wait application/shop --for=condition=Ready=False --timeout=1m")
+	d.pentad("app delete shop --now")
 }
 
 func (d dividing) coverSilence() {

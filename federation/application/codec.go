@@ -81,8 +81,9 @@ func DecodeReport(key string, value []byte) (Report, error) {
 			p := &o.Problems[i]
 			p.Object, p.Message = cut(p.Object), cut(p.Message)
 		}
-		for _, w := range o.Workloads {
-			if min(w.Wanted, w.Ready, w.Unschedulable) < 0 {
+		for i, w := range o.Workloads {
+			o.Workloads[i].Unreserved = cut(w.Unreserved)
+			if min(w.Wanted, w.Ready, w.Unschedulable, w.Max) < 0 {
 				return Report{}, fmt.Errorf("the report about application %q has a negative number of pods for %.256q", key, w.Name)
 			}
 		}

@@ -130,6 +130,10 @@ type Workload struct {
 	Unschedulable int32 `json:"unschedulable,omitempty"`
 	// Untracked marks a Deployment without TrackLabel, which can't have a canary.
 	Untracked bool `json:"untracked,omitempty"`
+	// Max is the maximum of the workload's autoscaler, which needn't be part of the application. It is 0 without one.
+	Max int32 `json:"max,omitempty"`
+	// Unreserved says why that autoscaler may remove replicas that Scale.Reserved asks for. A lower Max is no such reason.
+	Unreserved string `json:"unreserved,omitempty"`
 }
 
 // Problem says why an object isn't ready.

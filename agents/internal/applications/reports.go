@@ -163,7 +163,10 @@ func shortened(report application.Report) application.Report {
 			continue
 		}
 		short, size := **outcome, 0
-		short.Problems = nil
+		short.Problems, short.Workloads = nil, slices.Clone(short.Workloads)
+		for i, w := range short.Workloads {
+			short.Workloads[i].Unreserved = line(w.Unreserved)
+		}
 		for _, p := range (*outcome).Problems {
 			p.Object, p.Message = line(p.Object), line(p.Message)
 			if size += len(p.Object) + len(p.Message); size <= problemBytes && len(short.Problems) < application.MaxProblems {

@@ -65,6 +65,10 @@ func (p *pass) outcome(ref v1alpha1.ReleaseRef, objects []*object) *application.
 
 func (o *object) workload(unschedulable int32) application.Workload {
 	w := application.Workload{Name: o.id, Wanted: int32(o.replicas(o.declared)), Unschedulable: unschedulable}
+	w.Max = int32(o.maximum())
+	if o.unreserved != nil {
+		w.Unreserved = short(o.unreserved.Error())
+	}
 	if o.role == roleCanary {
 		w.Name = strings.TrimSuffix(o.id, o.name) + annotation(o.declared, manifest.CanaryOf)
 	}

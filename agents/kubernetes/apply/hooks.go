@@ -146,6 +146,9 @@ type hookRun struct {
 // apply plans a variant and carries it out, with its hooks. It returns all objects that the variant needs.
 func (p *pass) apply(v *v1alpha1.Variant, as role) []*object {
 	objects := p.plan(*v, as)
+	if as == roleRun {
+		p.lent = p.reserve(objects)
+	}
 	write := p.converge
 	if as == roleRun && p.rollingBack() {
 		write = p.revert

@@ -28,6 +28,8 @@ type inventory struct {
 	// Elsewhere has the keys of the Jobs and hooks that another cluster runs, and Unchosen the units whose turn another cluster had last.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 	Unchosen  []string `json:"unchosen,omitempty"`
+	// Loans has the autoscalers of others whose minimum the agent has raised, by ID.
+	Loans map[string]loan `json:"loans,omitempty"`
 
 	stored *unstructured.Unstructured // nil if there is none
 	watch  *watch
@@ -111,7 +113,7 @@ func (i *inventory) has(o *object) bool {
 func (p *pass) saveInventory() (err error) {
 	i := &p.inventory
 	encoded, _ := json.Marshal(i) // it has only strings, numbers and booleans
-	if i.stored == nil && len(i.Objects)+len(i.Elsewhere) == 0 || text(i.stored, "data", inventoryKey) == string(encoded) {
+	if i.stored == nil && len(i.Objects)+len(i.Elsewhere)+len(i.Loans) == 0 || text(i.stored, "data", inventoryKey) == string(encoded) {
 		return nil
 	}
 	object := newObject("ConfigMap", place{p.config.Namespace, inventoryPrefix + p.app.name})

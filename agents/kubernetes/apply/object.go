@@ -42,6 +42,8 @@ type object struct {
 	config     string                     // the hash of the ConfigMaps that its pods name
 	scales     *object                    // the workload of an autoscaler
 	retain     bool                       // it must not have whenScaled: Delete for now
+	reserved   int64                      // the replicas that its autoscaler must keep
+	unreserved error                      // why the autoscaler may not keep them
 
 	action action
 	drift  drift

@@ -34,6 +34,9 @@ type pass struct {
 	unknown   string // why the reports may be out of date
 	again     bool   // something is unfinished that no watch will announce
 
+	// lent has the autoscalers whose minimum the agent has failed to restore.
+	lent []*object
+
 	// Pruning keeps what these use.
 	stuck   []*object                              // objects that a rollback can't change, or that pruning waits for
 	orphans []*object                              // objects whose entries have the mark Left
@@ -125,6 +128,9 @@ func (p *pass) deploy(report *application.Report) {
 	if v := p.order.Run; v != nil {
 		run = p.apply(v, roleRun)
 		report.Run, report.Services = p.outcome(v.ReleaseRef, run), services(run)
+		for _, o := range p.lent {
+			addProblem(report.Run, o.id, o.err.Error())
+		}
 		if v := p.order.Canary; v != nil {
 			canary = p.apply(v, roleCanary)
 			report.Canary = p.outcome(v.ReleaseRef, canary)

@@ -51,6 +51,7 @@ func (p *pass) plan(v v1alpha1.Variant, as role) []*object {
 		o.paths, _ = r.content.Kind(declared)
 		o.err = p.locate(o)
 		o.config = r.configurations.of(o)
+		o.reserved = reservedIn(&v, o.id)
 		if seen[o.id] {
 			o.err = refused("metadata.namespace: two resources of the release are this object; remove one")
 		}
@@ -144,8 +145,14 @@ func (p *pass) findAutoscaler(o *object, declared map[string]*unstructured.Unstr
 	w, _, err := p.read(scope{resource: autoscalers}, o.place)
 	named := func(a *unstructured.Unstructured) bool { return text(a, "spec", "scaleTargetRef", "name") == o.name }
 	found := manifest.Autoscalers(w.list(o.namespace, named))[o.id]
-	if name, holds := owner(found); name != p.app.name || !holds {
+	if found == nil {
+		return err
+	}
+
+	// KEDA copies the annotations of a ScaledObject to its autoscaler, and with them the agent's.
+	if name, holds := owner(found); name != p.app.name || !holds || metav1.GetControllerOf(found) != nil {
 		o.autoscaler, o.external = found, true
+		_, _, err = p.read(scope{resource: autoscalers}, place{o.namespace, found.GetName()})
 	}
 	return err
 }

@@ -22,7 +22,7 @@ var errLeft = waiting("was left in place, and is no longer managed, so it may ru
 func (p *pass) remove(report *application.Report) {
 	stored := p.inventory.stored
 	if stored != nil && p.inventory.UID == p.order.UID {
-		if left := p.prune(func(*object) bool { return true }); len(left) > 0 {
+		if left := append(p.reserve(nil), p.prune(func(*object) bool { return true })...); len(left) > 0 {
 			report.Run = p.outcome(v1alpha1.ReleaseRef{}, left)
 			return
 		}

@@ -142,6 +142,9 @@ func (o *object) autoscaledReplicas() (int64, bool) {
 	if o.live == nil || o.replicas(o.live) == 0 && (owned || !o.external && o.minimum() > 0) {
 		return max(o.replicas(o.declared), o.minimum()), true
 	}
+	if held := min(o.reserved, o.minimum()); o.replicas(o.live) < held { // the autoscaler would take up to 15 s
+		return held, true
+	}
 	return o.replicas(o.live), owned // if its last owner leaves the field out, it falls to 1
 }
 

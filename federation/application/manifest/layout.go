@@ -18,10 +18,13 @@ type Layout struct {
 	Unleased []string
 	// Unconfined has the CronJobs of a release without Cells, which run in every cluster.
 	Unconfined []string
+	// Callees has the workloads that a cluster needs as soon as it runs any other.
+	Callees []Callee
 }
 
 // Layout describes the objects that Render returns for the empty variant.
 func (c Content) Layout(objects []*unstructured.Unstructured) (l Layout) {
+	l.Callees = c.callees(objects)
 	if c.Cells == nil {
 		for _, object := range objects {
 			if kindOf(object) == kindCronJob {

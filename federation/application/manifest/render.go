@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -93,6 +94,11 @@ func (c Content) object(text []byte) (*unstructured.Unstructured, error) {
 	}
 	if err := c.checkHook(object); err != nil {
 		return nil, fmt.Errorf("%s: %w", ID(object), err)
+	}
+	if bytes.Contains(text, []byte(Local)) {
+		if err := checkLocal(object); err != nil {
+			return nil, fmt.Errorf("%s: %w", ID(object), err)
+		}
 	}
 	if c.Cells != nil {
 		if err := c.checkAnnotations(object); err != nil {

@@ -118,6 +118,13 @@ func (c Content) resize(objects []*unstructured.Unstructured, scales []v1alpha1.
 			continue
 		}
 		replicas := int64(scales[i].Replicas)
+		if reserved := int64(scales[i].Reserved); reserved > 0 {
+			reserve(object, reserved, objects)
+			if autoscalers[id] != nil {
+				reserved = min(reserved, int64(scales[i].Max))
+			}
+			replicas = max(replicas, reserved)
+		}
 		if err := unstructured.SetNestedField(object.Object, replicas, Fields(kind.Replicas)...); err != nil {
 			return nil, fmt.Errorf("%s: set %s: %w", id, kind.Replicas, err)
 		}

@@ -26,6 +26,8 @@ type Input struct {
 	Pinned []string
 	// Layout is that of the same release.
 	Layout manifest.Layout
+	// Earlier says that it was made before level 6. Its workloads are divided one by one, so that an upgrade moves no pod.
+	Earlier bool
 }
 
 // Seen is what a server knows about a cluster.
@@ -44,6 +46,8 @@ type Seen struct {
 type Plan struct {
 	// Scales has a key for each cluster that should run the application. Its values are nil without spec.division.
 	Scales map[string][]v1alpha1.Scale
+	// Reserved has, by cluster and workload, the replicas that autoscalers must keep during moves. WithReserved adds them to Scales.
+	Reserved map[string]map[string]int32
 	// Standby has the clusters with a cell that serves no shards.
 	Standby map[string]bool
 	// Idle has the clusters that should get no calls: those with only standby cells, without replicas, or in a drained center.
@@ -70,11 +74,13 @@ func Divide(in Input) Plan {
 	if d.spec != nil {
 		d.divide()
 	}
+	d.reserve()
 	d.findIdle()
 	return d.plan
 }
 
 func (d *division) divide() {
+	var parts []part
 	for _, total := range d.Totals {
 		if slices.Contains(d.Layout.Single, total.Workload) {
 			continue
@@ -90,12 +96,28 @@ func (d *division) divide() {
 		default:
 			g = w.byShares()
 		}
+		parts = append(parts, part{w, g})
+	}
+	d.makeWhole(parts, unheard)
 
-		for _, place := range w.clusters {
-			cluster, _ := w.locate(place)
-			d.plan.Scales[cluster] = append(d.plan.Scales[cluster], w.approach(g, place))
+	for _, r := range d.recoveries {
+		for i, spare := range d.without(r) {
+			if !spare.pinned() {
+				spare.replicas.raise(parts[i].replicas)
+				spare.ceiling.raise(parts[i].ceiling)
+				parts[i].replicas, parts[i].ceiling = spare.replicas, spare.ceiling
+			}
 		}
 	}
+	d.findHoles(parts)
+
+	for _, p := range parts {
+		for _, place := range p.clusters {
+			cluster, _ := p.locate(place)
+			d.plan.Scales[cluster] = append(d.plan.Scales[cluster], p.approach(p.goal, place))
+		}
+	}
+	d.leaveTogether(parts)
 }
 
 // findIdle fills Plan.Idle. A drained center still gets the calls that have no other place, such as those of its active cells.
@@ -212,10 +234,12 @@ type workload struct {
 	has map[string]v1alpha1.Scale
 	// ready counts only in clusters that are heard. capacity has only the clusters that are full.
 	wanted, ready, capacity counts
+	// autoscaled has the clusters whose last report names an autoscaler.
+	autoscaled map[string]bool
 }
 
 func (d *division) workload(total v1alpha1.Scale) *workload {
-	w := &workload{d, total, map[string]v1alpha1.Scale{}, counts{}, counts{}, counts{}}
+	w := &workload{d, total, map[string]v1alpha1.Scale{}, counts{}, counts{}, counts{}, map[string]bool{}}
 	for _, cluster := range d.clusters {
 		name, id := w.locate(cluster)
 		run, seen := runOf(d.Application, name), d.Clusters[cluster]
@@ -235,6 +259,7 @@ func (d *division) workload(total v1alpha1.Scale) *workload {
 			}
 		}
 		w.wanted[cluster] = int64(report.Wanted)
+		w.autoscaled[cluster] = report.Max > 0
 		if seen.Silent {
 			continue
 		}

@@ -156,6 +156,8 @@ type Need struct {
 	Declared []v1alpha1.Scale
 	// Scales has an element for each of Declared. It is nil without spec.division.
 	Scales []v1alpha1.Scale
+	// Reserved has, by workload, the replicas that take over from the autoscalers of the old clusters.
+	Reserved map[string]int32
 }
 
 // Needs returns the clusters of an application that gain from a plan, sorted. While the plan runs, Divide gives each at least its Need.
@@ -181,6 +183,7 @@ func Needs(in Input, plan []v1alpha1.PlannedMove) (all []Need) {
 		if d.spec != nil {
 			needs = w.needs(m)
 		}
+		reserved := w.reservedFor(m)
 
 		for _, place := range w.clusters {
 			if m.gaining[place] == nil {
@@ -189,6 +192,7 @@ func Needs(in Input, plan []v1alpha1.PlannedMove) (all []Need) {
 			cluster, id := w.locate(place)
 			need := &all[slices.IndexFunc(all, func(n Need) bool { return n.Cluster == cluster })]
 			need.Declared = append(need.Declared, v1alpha1.Scale{Workload: id, Replicas: total.Replicas, Max: total.Max})
+			need.Reserved = withReserved(need.Reserved, id, reserved[place])
 			if d.spec != nil {
 				need.Scales = append(need.Scales, v1alpha1.Scale{Workload: id, Replicas: int32(needs[place])})
 			}

@@ -83,6 +83,10 @@ func (w *workload) grow(placed counts, total int64) {
 		}
 	}
 
+	if placed.sum() == 0 && w.keepsWhole() {
+		open = w.besideVolumes(open, total)
+	}
+
 	below := preferences{}
 	for cluster, share := range w.balanced(rest, open) {
 		if n := share - placed[cluster]; n > 0 {

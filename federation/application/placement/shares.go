@@ -17,7 +17,9 @@ import (
 const roomInterval = 10 * time.Second
 
 // preferences has the weights and limits of the clusters that may get replicas.
-type preferences map[string]kubefed.ClusterPreferences
+type preferences map[string]preference
+
+type preference = kubefed.ClusterPreferences
 
 // declared returns the preferences that the shares in force give to some clusters.
 func (w *workload) declared(clusters []string) preferences {
@@ -55,6 +57,9 @@ func (w *workload) concerns(share v1alpha1.ReplicaShare) bool {
 // spread calls KubeFed's planner. It rebalances if current is nil.
 func (w *workload) spread(total int64, p preferences, current, capacity counts) (placed, overflow counts) {
 	_, key, _ := strings.Cut(w.total.Workload, "/")
+	if w.pinned() && w.keepsWhole() { // the key decides among equal clusters, and volumes can't follow each other later
+		key = w.Application.Name
+	}
 	spec := kubefed.ReplicaSchedulingPreferenceSpec{TotalReplicas: int32(total), Clusters: p, Rebalance: current == nil}
 	placed, overflow, _ = planner.NewPlanner(&kubefed.ReplicaSchedulingPreference{Spec: spec}).
 		Plan(slices.Sorted(maps.Keys(p)), current, capacity, key) // its only error is that of writing to a hash
@@ -138,12 +143,6 @@ func (w *workload) byShares() (g goal) {
 		for cluster, n := range g.ceiling {
 			g.replicas[cluster] = max(g.replicas[cluster], min(n, 1)) // an autoscaler doesn't scale up from 0
 		}
-	}
-	for _, r := range w.recoveries {
-		spare := w.without(r)
-		spare.replicas.raise(g.replicas)
-		spare.ceiling.raise(g.ceiling)
-		g.replicas, g.ceiling = spare.replicas, spare.ceiling
 	}
 	if len(w.spec.Schedule) > 0 && len(w.capacity) > 0 {
 		g.ideal = w.balanced(total, p)

@@ -53,7 +53,9 @@ func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
 		all.Overlapping[app.Name] = sizes.layout.Unleased
 		for _, need := range placement.Needs(in, plan) {
 			rows := workloadRows(in, need, reports[need.Cluster], heard(need.Cluster))
-			grows := app.Spec.Division != nil && slices.ContainsFunc(rows, func(r answers.TargetWorkload) bool { return r.Ready != nil && *r.Ready < r.Needed })
+			grows := slices.ContainsFunc(rows, func(r answers.TargetWorkload) bool {
+				return r.Ready != nil && *r.Ready < r.Needed && (app.Spec.Division != nil || need.Reserved[r.Workload] > 0)
+			})
 			all.Rows = append(all.Rows, rows...)
 			for _, cell := range need.Cells {
 				for _, service := range services {
@@ -80,7 +82,19 @@ func (w *Watcher) read(in placement.Input) (map[string]application.Report, []str
 	return reports, services
 }
 
-// Unscaled returns what the scale step of a Recovery waits for in an application with a division, or an empty string.
+// Autoscaled reports whether the last report of any cluster names an autoscaler for a workload of an application.
+func (w *Watcher) Autoscaled(app *v1alpha1.Application) bool {
+	in := placement.Input{Application: app, Clusters: map[string]placement.Seen{}}
+	w.read(in)
+	for _, seen := range in.Clusters {
+		if slices.ContainsFunc(seen.Workloads, func(pods application.Workload) bool { return pods.Max > 0 }) {
+			return v1alpha1.EstateLevel(w.Declared()) >= v1alpha1.CellsLevel
+		}
+	}
+	return false
+}
+
+// Unscaled returns what the scale step of a Recovery waits for in an application, or an empty string.
 func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) string {
 	waits := func(format string, a ...any) string {
 		return fmt.Sprintf(format, a...) + " (see `pentad app show " + app.Name + "`)"
@@ -95,6 +109,7 @@ func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) stri
 	in := placement.Input{Lookup: w.Declared(), Application: app, Totals: sizes.totals, Clusters: map[string]placement.Seen{}, Now: time.Now()}
 	heard := w.Heard()
 	in.Pinned, in.Layout = sizes.pinned, sizes.layout
+	in.Earlier = placement.MadeEarlier(in.Lookup, app, app.Status.LastGood)
 	reports, _ := w.read(in)
 	needs, unplaced := placement.NeedsWithout(in, r)
 	if unplaced > 0 {
@@ -102,8 +117,15 @@ func (w *Watcher) Unscaled(app *v1alpha1.Application, r *v1alpha1.Recovery) stri
 	}
 	for _, need := range needs {
 		for _, row := range workloadRows(in, need, reports[need.Cluster], heard(need.Cluster)) {
+			why := ""
 			if row.Needed > 0 && (row.Ready == nil || *row.Ready < row.Needed) {
-				return waits("%s in cluster %s: %s", row.Workload, row.Cluster, cmp.Or(rollout.Unscaled(app, row.Cluster), row.Waits))
+				why = row.Waits
+			} else if reserved := need.Reserved[row.Workload]; reserved > 0 {
+				why = unreserved(app, need.Cluster, reports[need.Cluster], row.Workload, reserved)
+			}
+
+			if why != "" {
+				return waits("%s in cluster %s: %s", row.Workload, row.Cluster, cmp.Or(rollout.Unscaled(app, row.Cluster), why))
 			}
 		}
 	}
@@ -164,13 +186,43 @@ func workloadRows(in placement.Input, need placement.Need, report application.Re
 		if need.Scales != nil {
 			row.Needed = need.Scales[i].Replicas
 		}
+		reserved := need.Reserved[total.Workload]
+		row.Needed = max(row.Needed, reserved)
+
 		if unknown == "" {
 			row.Release, row.Ready = report.Run.Number, &pods.Ready
-			row.Waits = cmp.Or(shortage(pods, row.Needed), behind(app, need.Cluster, report))
+			row.Waits = cmp.Or(autoscalerObstacle(pods, reserved), shortage(pods, row.Needed), behind(app, need.Cluster, report))
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// autoscalerObstacle returns why a workload's autoscaler won't keep the reserved replicas, or an empty string.
+func autoscalerObstacle(pods application.Workload, reserved int32) string {
+	if pods.Max > 0 && pods.Max < reserved {
+		return fmt.Sprintf("%d replicas are needed, but its autoscaler allows at most %d: raise that maximum", reserved, pods.Max)
+	}
+	return pods.Unreserved
+}
+
+// unreserved returns why a report doesn't prove that the replicas of a workload will stay, or an empty string.
+func unreserved(app *v1alpha1.Application, cluster string, report application.Report, workload string, reserved int32) string {
+	holds := func(s v1alpha1.Scale) bool { return s.Workload == workload && s.Reserved >= reserved }
+	answered := slices.ContainsFunc(app.Status.Clusters, func(a v1alpha1.Assignment) bool {
+		return a.Cluster == cluster && a.Run != nil && slices.ContainsFunc(a.Run.Scales, holds) &&
+			report.Order == application.OrderOf(app, a).Hash()
+	})
+	if !answered || report.Run == nil {
+		return "its agent has not confirmed the reserved replicas yet"
+	}
+
+	for _, pods := range report.Run.Workloads {
+		if pods.Name == workload {
+			return autoscalerObstacle(pods, reserved)
+		}
+	}
+	return ""
 }
 
 func shortage(pods application.Workload, needed int32) string {

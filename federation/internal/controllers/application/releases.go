@@ -85,10 +85,12 @@ func (r *releases) content(ref v1alpha1.ReleaseRef) manifest.Content {
 func (r *releases) fail(err error) { r.err, r.generation = err, 0 }
 
 func (r *releases) create(ref v1alpha1.ReleaseRef) *v1alpha1.Release {
-	return &v1alpha1.Release{
+	release := &v1alpha1.Release{
 		ObjectMeta: metav1.ObjectMeta{Name: v1alpha1.ReleaseName(r.Object.Name, ref.Number)},
 		Spec:       v1alpha1.ReleaseSpec{Application: r.Object.Name, Number: ref.Number, Digest: ref.Digest, Content: r.content(ref).Encode()},
 	}
+	placement.MarkRelease(release, r.View.Lookup())
+	return release
 }
 
 // input returns what the division of a release depends on.
@@ -100,6 +102,7 @@ func (r *releases) input(ref v1alpha1.ReleaseRef) placement.Input {
 		Totals:      outline.Sizes,
 		Pinned:      outline.Pinned,
 		Layout:      outline.Layout,
+		Earlier:     len(outline.Layout.Callees) > 0 && placement.MadeEarlier(r.View.Lookup(), r.Object, ref),
 		Clusters:    r.seen,
 		Now:         r.Now,
 	}
@@ -125,13 +128,15 @@ func (r *releases) Variant(ref v1alpha1.ReleaseRef, cluster string) v1alpha1.Var
 		r.selectors[ref.Digest] = selectors
 	}
 
-	scales := r.plan(ref).Scales[cluster]
-	if r.Object.Spec.Division != nil {
-		scales = append(slices.Clip(scales), r.droppedVolumes(cluster, scales)...)
-	}
-
+	plan := r.plan(ref)
 	v := placement.Variant(r.View.Lookup(), selectors, cluster, r.site(ref, cluster))
-	v.ReleaseRef, v.Scales = ref, scales
+	v.ReleaseRef, v.Scales = ref, plan.Scales[cluster]
+	if len(plan.Reserved[cluster]) > 0 {
+		v.Scales = plan.WithReserved(cluster, r.Outline(v).Sizes)
+	}
+	if r.Object.Spec.Division != nil {
+		v.Scales = append(slices.Clip(v.Scales), r.droppedVolumes(cluster, v.Scales)...)
+	}
 	return v
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // scaleProblem returns why a target can't be scaled, and what to do, or an empty string.
-func scaleProblem(lookup v1alpha1.Lookup, t v1alpha1.ScaleTarget) string {
+func (o *Observer) scaleProblem(lookup v1alpha1.Lookup, t v1alpha1.ScaleTarget) string {
 	if t.Application == "" {
 		for p := range lookup.Policies() {
 			if p.Spec.Service == t.Name && p.Spec.Capacity != nil {
@@ -25,8 +25,9 @@ func scaleProblem(lookup v1alpha1.Lookup, t v1alpha1.ScaleTarget) string {
 	switch app, ok := v1alpha1.Get[*v1alpha1.Application](lookup, t.Application); {
 	case !ok:
 		return "there is no application " + t.Application + ": apply it, or take it out of the plan"
-	case app.Spec.Division == nil:
-		return "application " + app.Name + " has no spec.division, so Pentad doesn't set its replicas: add one, or scale its service by name and peak"
+	case app.Spec.Division == nil && !o.targets.Autoscaled(app):
+		return "application " + app.Name + " has no spec.division and no autoscaler, so Pentad doesn't set its replicas: " +
+			"add one, or scale its service by name and peak"
 	}
 	return ""
 }
@@ -38,7 +39,7 @@ func (o *Observer) scale(v contract.View, r *v1alpha1.Recovery, s *v1alpha1.Step
 	var services []v1alpha1.ShiftService
 	var problem, waits string
 	for _, t := range s.Scale {
-		if wrong := scaleProblem(v.Lookup(), t); wrong != "" {
+		if wrong := o.scaleProblem(v.Lookup(), t); wrong != "" {
 			problem = cmp.Or(problem, wrong)
 		} else if app, ok := v1alpha1.Get[*v1alpha1.Application](v.Lookup(), t.Application); ok {
 			waits = cmp.Or(waits, o.targets.Unscaled(app, r))
