@@ -53,6 +53,10 @@ func runsInPod() bool {
 		log.Fatal(serve())
 	case "name":
 		fmt.Print(os.Getenv("HOSTNAME"))
+	case "stand-in":
+		if err := runStandIn(os.Args[2]); err != nil {
+			log.Fatal(err)
+		}
 	case "greet":
 		if err := greet(os.Args[2]); err != nil {
 			log.Fatal(err)

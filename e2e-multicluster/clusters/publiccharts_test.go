@@ -1,0 +1,121 @@
+//go:build linux && e2e
+
+package clusters
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pentad.dev/pentad/process"
+)
+
+// publicManifests returns the files that tools/e2e-manifests.sh renders, and those in the directory PENTAD_MORE_MANIFESTS, by name.
+func (w *world) publicManifests() map[string]string {
+	const script = "../../tools/e2e-manifests.sh"
+	rendered, _ := w.pipe("", "flock", script, script)
+
+	files := map[string]string{}
+	for _, directory := range []string{strings.TrimSpace(rendered), os.Getenv("PENTAD_MORE_MANIFESTS")} {
+		if directory == "" {
+			continue
+		}
+		found, err := filepath.Glob(filepath.Join(directory, "*.yaml"))
+		w.must(err)
+		for _, file := range found {
+			files[strings.TrimSuffix(filepath.Base(file), ".yaml")] = file
+		}
+	}
+	return files
+}
+
+// releasePublic follows the guide: it packs a manifest, and gives the cluster the printed rights and the file of Secrets.
+func (d *deploying) releasePublic(name, file string) {
+	d.Helper()
+	secrets := filepath.Join(d.TempDir(), "secrets.yaml")
+	packed, _ := d.pipe("", d.Path("pentad"), "pack", name, "-n", name, "-f", file, "--hooks", "--secrets-to", secrets)
+	rights, _ := d.pipe(packed, d.Path("pentad"), "app", "rights", "-f", "-", "--create-namespaces")
+
+	d.member(cluster1, rights, "apply -f -")
+	if info, err := os.Stat(secrets); err != nil || info.Size() > 0 {
+		d.member(cluster1, "", "create -f "+secrets)
+	}
+	d.hub(packed, "apply --server-side --field-manager=pack -f -")
+}
+
+// The objects are the charts' own. The containers are not: see replaceContainers.
+func TestPublicChartsBecomeReady(t *testing.T) {
+	d := deploy(t, 1, process.Place{Region: "hangzhou", Center: cluster1})
+	d.loadShop()
+	d.replaceContainers(d.cluster(cluster1))
+	files := d.publicManifests()
+
+	const ingress = "ingress-nginx"
+	d.step("ingress", func() { releaseIngressNginx(d, ingress, files[ingress]) })
+	delete(files, ingress)
+
+	d.step("others", func() {
+		for name, file := range files {
+			d.releasePublic(name, file)
+			d.declare(name, "placement: {}")
+		}
+		for name := range files {
+			if out, err := d.tryPentad("", "app wait "+name+" --timeout 4m"); err != nil {
+				t.Errorf("%s isn't ready: %s", name, out)
+			}
+		}
+		t.Log(d.pentad("app list"))
+		if t.Failed() {
+			t.Fatal(d.member(cluster1, "", "get pods -A"))
+		}
+
+		for name := range files {
+			if ready := d.hub("", "get application "+name+` -o jsonpath={.status.conditions[?(@.type=="Ready")].status}`); ready != "True" {
+				t.Errorf("%s: got Ready=%s, want True", name, ready)
+			}
+			d.pentad("app delete " + name + " --now")
+		}
+		d.matches("^$", func(context.Context) (string, error) { return d.hub("", "get removals -o name"), nil })
+	})
+}
+
+// releaseIngressNginx checks that the chart's webhook either works or refuses nothing.
+func releaseIngressNginx(d *deploying, name, file string) {
+	tryIngress := func(name string) func(context.Context) (string, error) {
+		return func(context.Context) (string, error) {
+			out, err := d.kubectl(d.cluster(cluster1).Kubeconfig(), "", "create", "ingress", name, "--rule=/=web:80", "--dry-run=server")
+			return fmt.Sprint(out, err), nil
+		}
+	}
+	const webhook = "get validatingwebhookconfiguration ingress-nginx-admission " +
+		"-o jsonpath={.webhooks[0].failurePolicy},{.webhooks[0].clientConfig.caBundle}"
+	const breaks = `
+overrides: [{in: {}, target: {kind: Deployment},
+  patch: [{op: add, path: /spec/template/spec/containers/0/env/-, value: {name: BROKEN, value: "1"}}]}]`
+
+	packed, _ := d.pipe("", d.Path("pentad"), "pack", name, "-n", name, "-f", file, "--hooks")
+	d.hub(packed, "apply --server-side --field-manager=pack -f -")
+	d.declare(name, "placement: {}"+breaks)
+	d.prints("app show "+name, "pentad app rights")
+	rights, said := d.pipe("", d.Path("pentad"), "app", "rights", name, "--create-namespaces", "--kubeconfig", d.kubeconfig)
+	d.Log(said)
+	d.member(cluster1, rights, "apply -f -")
+
+	d.Log("a first release whose controller never starts")
+	d.memberPrints(cluster1, webhook, "^Ignore,.+")
+	d.matches("created", tryIngress("other-team"))
+
+	d.Log("the next release")
+	d.declare(name, "placement: {}")
+	d.wait(name)
+	d.memberPrints(cluster1, webhook, "^Fail,.+")
+	d.matches("denied the request", tryIngress(refusedIngress))
+	d.matches("created", tryIngress("other-team"))
+	d.memberPrints(cluster1, "-n "+name+" get jobs,serviceaccounts,roles,clusterroles -l app.kubernetes.io/component=admission-webhook -o name", "^$")
+
+	d.deleteNow(name)
+	d.matches("created", tryIngress(refusedIngress))
+}
