@@ -32,6 +32,7 @@ func TestApplicationsInACluster(t *testing.T) {
 			"partitions": followsPartitions, "jobs": runsAJobOnce, "pulls": pullsImages, "reasons": namesThePodsReason,
 			"config": restartsPodsForTheirConfigMaps, "moving": movesAKeptObject, "strategy": changesTheStrategy, "disguise": refusesClusterWideObjectsInANamespace,
 			"canary": runsACanary, "hanging": outlastsHangingRequests, "rights": hasFewRightsOfItsOwn, "webhook": namesAWebhook,
+			"openshift": pullsWhereTheUserIsRefused,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -124,6 +124,12 @@ func (p *pass) createPullPod(o *object) (err error) {
 		}
 		o.live, err = p.client(o).Create(p.as(o.namespace), o.wanted, metav1.CreateOptions{})
 	}
+	if apierrors.IsForbidden(err) { // OpenShift allows only the user that it chooses itself
+		unstructured.RemoveNestedField(o.wanted.Object, "spec", "securityContext", "runAsUser")
+		if created, again := p.client(o).Create(p.as(o.namespace), o.wanted, metav1.CreateOptions{}); again == nil {
+			o.live, err = created, nil
+		}
+	}
 	if err == nil {
 		o.watch.written(o.live)
 	}

@@ -127,6 +127,30 @@ func TestValuesReachOnlyTheirPods(t *testing.T) {
 	}
 }
 
+func TestOpenShiftChoosesTheIDs(t *testing.T) {
+	c := example()
+	c.OpenShift = true
+	compareWithChart(t, c)
+	if text := render(t, c); bytes.Contains(text, []byte("65532")) || !bytes.Contains(text, []byte("runAsNonRoot: true")) {
+		t.Errorf("want pods that aren't root and have no ids, got:\n%s", text)
+	}
+}
+
+func TestTheAgentsPodTakesFurtherContainers(t *testing.T) {
+	text, err := helmTemplate(t, example(), `--set-json=agent.extraContainers=[{"name": "dns", "image": "dns:1", "args": ["{{ a }}"]}]`,
+		`--set-json=agent.extraVolumes=[{"name": "cloud", "secret": {"secretName": "cloud"}}]`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	all := decode(t, text)
+	agent := find[*appsv1.Deployment](t, all, Agent).Spec.Template.Spec
+	relay := find[*appsv1.StatefulSet](t, all, Relay).Spec.Template.Spec
+	if len(agent.Containers) != 2 || agent.Containers[1].Args[0] != "{{ a }}" || agent.Volumes[len(agent.Volumes)-1].Name != "cloud" || len(relay.Containers) != 1 {
+		t.Errorf("want the container and its volume only for the agent, got:\n%+v\n%+v", agent, relay)
+	}
+}
+
 func TestTheChartRefusesBadValues(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--set=tolerations=x":                      "tolerations",
@@ -138,6 +162,8 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		"--set=image.repository=a.example/b:1":     "repository",
 		"--set=servers[0].grpc=10.1.0.1":           "grpc",
 		"--set=imports.namespaceSelector.team=web": "team",
+		"--set=agent.extraVolumes[0].name=config":  "extraVolumes",
+		"--set=agent.extraContainers[0].name=dns":  "image",
 		"--set=cluster=":                           "cluster: must not be empty",
 		"--set=ca=ca.crt":                          "--set-file",
 		"--set=ca=" + exampleCA + "PRIVATE KEY":    "without a private key",

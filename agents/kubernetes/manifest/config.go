@@ -71,6 +71,8 @@ type Config struct {
 	NoProxy bool
 	// NoCRDs leaves out the CRDs of the Multi-Cluster Services API, because something else owns them.
 	NoCRDs bool
+	// OpenShift leaves the ids of user and group to the cluster, as OpenShift's restricted-v2 demands.
+	OpenShift bool
 	// CA has the estate's CA certificates in PEM. If it is set, the pods join with their ServiceAccount tokens instead of Tokens.
 	CA string
 	// Domain is the estate's trust domain. It is needed with CA.

@@ -21,10 +21,14 @@ func Values(c Config) ([]byte, error) {
 	imports := func(enabled bool, namespaces *metav1.LabelSelector) map[string]any {
 		return map[string]any{"enabled": enabled, "namespaceSelector": cmp.Or(namespaces, &metav1.LabelSelector{})}
 	}
-	return yaml.Marshal(map[string]any{
+	values := map[string]any{
 		"cluster": c.Cluster, "region": c.Region, "center": c.Center, "servers": c.Servers, "ca": c.CA, "domain": c.Domain,
 		"image":   map[string]string{"repository": repository, "tag": tag, "digest": sum},
 		"imports": imports(c.Imports, c.ImportNamespaces), "serviceEntries": imports(c.ServiceEntries, c.ServiceEntryNamespaces),
 		"crds": !c.NoCRDs, "deploy": c.Deploy, "proxy": !c.NoProxy, "externalMetrics": c.ExternalMetrics,
-	})
+	}
+	if c.OpenShift { // charts of earlier versions refuse the key
+		values["openShift"] = true
+	}
+	return yaml.Marshal(values)
 }

@@ -134,6 +134,9 @@ func (c Config) pod(of component) corev1.PodTemplateSpec {
 			},
 		},
 	}
+	if security := template.Spec.SecurityContext; c.OpenShift {
+		security.RunAsUser, security.RunAsGroup, security.FSGroup = nil, nil, nil
+	}
 	if c.CA != "" {
 		mountAccount(&template.Spec, identityjoin.Audience(c.Domain, c.Cluster))
 	}

@@ -1,4 +1,4 @@
-# `pentad cluster join NAME --print values` prints the values down to externalMetrics. None of them is secret.
+# `pentad cluster join NAME --print values` prints the values down to externalMetrics, and openShift. None of them is secret.
 
 # The name of the Cluster, and where it is.
 cluster: ""
@@ -31,6 +31,8 @@ proxy: true
 externalMetrics: false
 
 imagePullSecrets: [] # as {name: registry}
+# Set it on OpenShift, which chooses the ids of user and group itself.
+openShift: false
 
 agent:
   resources: {} # empty: a LimitRange requests 100m of CPU and 128Mi of memory
@@ -44,6 +46,9 @@ agent:
   priorityClassName: ""
   podLabels: {}
   podAnnotations: {}
+  # Further containers of the pods, and their volumes, as in a pod's spec.
+  extraContainers: []
+  extraVolumes: []
 
 relay:
   resources: {}
@@ -54,6 +59,9 @@ relay:
   priorityClassName: ""
   podLabels: {}
   podAnnotations: {}
+  # Further containers of the pods, and their volumes, as in a pod's spec.
+  extraContainers: []
+  extraVolumes: []
   # How long a relay keeps serving after its pod is deleted, until no node sends it new connections.
   shutdownDelaySeconds: 5
   # Kubernetes refuses a later change. An empty className is the default StorageClass.

@@ -27,6 +27,8 @@ image:
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: [] # as {name: registry}
+# Set it on OpenShift, which chooses the ids of user and group itself.
+openShift: false
 
 # The Service has the ports of this server's addresses. With the type NodePort, they are the node ports.
 service:
@@ -51,6 +53,9 @@ server:
   priorityClassName: ""
   podLabels: {}
   podAnnotations: {}
+  # Further containers of the pods, and their volumes, as in a pod's spec.
+  extraContainers: []
+  extraVolumes: []
   # Kubernetes refuses a later change. An empty className is the default StorageClass.
   storage: {className: "", size: 10Gi}
 

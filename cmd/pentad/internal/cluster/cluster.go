@@ -41,6 +41,9 @@ const proxyAnnotation = "pentad.dev/proxy"
 // crdsAnnotation of a Cluster is "false" if its manifests leave out the CRDs.
 const crdsAnnotation = "pentad.dev/crds"
 
+// openShiftAnnotation of a Cluster is "true" if its manifests leave the ids of user and group to the cluster.
+const openShiftAnnotation = "pentad.dev/openshift"
+
 // NewCommand returns pentad cluster.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -104,6 +107,7 @@ func manifestOf(ctx context.Context, c *client.Client, cluster *v1alpha1.Cluster
 		Deploy:          cluster.Annotations[deployAnnotation] == "true",
 		NoProxy:         cluster.Annotations[proxyAnnotation] == "false",
 		NoCRDs:          cluster.Annotations[crdsAnnotation] == "false",
+		OpenShift:       cluster.Annotations[openShiftAnnotation] == "true",
 	}
 	if config.Imports {
 		config.ImportNamespaces = cluster.Spec.Imports.NamespaceSelector
@@ -243,7 +247,7 @@ type keptFlags struct {
 	image           string
 	externalMetrics bool
 	deploy, proxy   bool
-	crds            bool
+	crds, openShift bool
 	// given reports whether the command line has a flag.
 	given func(name string) bool
 }
@@ -256,6 +260,7 @@ func (f *keptFlags) register(cmd *cobra.Command) {
 	all.BoolVar(&f.deploy, "deploy", false, "let the agent apply Applications, until an upgrade has --deploy=false")
 	all.BoolVar(&f.proxy, "proxy", true, "let Pentad's admins and viewers read workloads and logs with kubectl; --proxy=false lasts until an upgrade has --proxy")
 	all.BoolVar(&f.crds, "crds", true, "install the CRDs ServiceExport and ServiceImport; --crds=false lasts until an upgrade has --crds")
+	all.BoolVar(&f.openShift, "openshift", false, "let OpenShift choose the pods' user and group, until an upgrade has --openshift=false")
 	f.given = all.Changed
 }
 
@@ -271,6 +276,11 @@ func (f *keptFlags) annotate(cluster *v1alpha1.Cluster) {
 	}
 	if f.given("crds") {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, crdsAnnotation, fmt.Sprint(f.crds))
+	}
+	if f.openShift {
+		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, openShiftAnnotation, "true")
+	} else if f.given("openshift") {
+		delete(cluster.Annotations, openShiftAnnotation)
 	}
 	if f.given("proxy") {
 		metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, proxyAnnotation, fmt.Sprint(f.proxy))

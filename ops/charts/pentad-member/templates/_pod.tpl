@@ -11,7 +11,7 @@ metadata:
 spec:
   serviceAccountName: {{ $name }}
   automountServiceAccountToken: {{ $agent }}
-  securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+  securityContext: {runAsNonRoot: true, {{ if not $values.openShift }}runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, {{ end }}seccompProfile: {type: RuntimeDefault}}
   {{- range $field, $value := merge (pick $own "nodeSelector" "tolerations" "affinity" "priorityClassName") (pick $values "imagePullSecrets") }}
   {{- if $value }}
   {{ $field }}: {{ toJson $value }}
@@ -65,6 +65,9 @@ spec:
     - {name: recovery, mountPath: /etc/pentad/recovery, readOnly: true}
     - {name: registries, mountPath: /etc/pentad/registries, readOnly: true}
     {{- end }}
+  {{- range $own.extraContainers }}
+  - {{ toJson . }}
+  {{- end }}
   volumes:
   - {name: config, configMap: {name: {{ $name }}}}
   - {name: join, secret: {secretName: {{ $name }}-join, optional: true}}
@@ -78,5 +81,8 @@ spec:
   - {name: prometheus, secret: {secretName: pentad-prometheus, optional: true}}
   - {name: recovery, secret: {secretName: pentad-recovery, optional: true}}
   - {name: registries, secret: {secretName: pentad-registries, optional: true}}
+  {{- end }}
+  {{- range $own.extraVolumes }}
+  - {{ toJson . }}
   {{- end }}
 {{- end }}

@@ -37,7 +37,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+      securityContext: {runAsNonRoot: true, {{ if not .Values.openShift }}runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, {{ end }}seccompProfile: {type: RuntimeDefault}}
       {{- range $field, $value := merge (pick $own "nodeSelector" "tolerations" "affinity" "priorityClassName") (pick .Values "imagePullSecrets") }}
       {{- if $value }}
       {{ $field }}: {{ toJson $value }}
@@ -77,6 +77,9 @@ spec:
         {{- if .Values.joinTokenSecret }}
         - {name: join, mountPath: /etc/pentad/join, readOnly: true}
         {{- end }}
+      {{- range $own.extraContainers }}
+      - {{ toJson . }}
+      {{- end }}
       volumes:
       - {name: config, configMap: {name: pentad-server}}
       - name: tls
@@ -95,4 +98,7 @@ spec:
           {{- end }}
       {{- with .Values.joinTokenSecret }}
       - {name: join, secret: {secretName: {{ quote . }}, defaultMode: 288, optional: true}}
+      {{- end }}
+      {{- range $own.extraVolumes }}
+      - {{ toJson . }}
       {{- end }}
