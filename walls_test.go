@@ -60,7 +60,7 @@ var walls = []wall{
 		"unitization/switchover", "internal/control/joblease",
 	}},
 	{"federation/application", []string{"federation/feed", "federation/model", "crds", "unitization/switchover"}},
-	{"federation/application/inject", []string{"crds", "internal/control/podconfig"}},
+	{"federation/application/inject", []string{"crds"}},
 	{"federation/application/link", []string{"federation/feed", "federation/identity", "process/backoff", "process/peering"}},
 	{"federation/events", []string{"crds"}},
 	{"federation/hook", nil},
@@ -188,9 +188,9 @@ var walls = []wall{
 	{"sidecar", []string{
 		"internal/foundation/deadpeer", "agents/pods", "federation/feed", "federation/identity", "process", "unitization",
 		"xds-relay/members/memberspb", "xds-relay/render", "xds-relay/serve", "crds", "internal/control/joblease",
-		"internal/foundation/errorpage", "internal/control/podconfig", "xds-relay/bootstrap",
+		"internal/foundation/errorpage", "xds-relay/bootstrap",
 	}},
-	{"internal/control/podconfig", nil},
+	{"internal/foundation/podconfig", nil},
 	{"client", []string{"crds", "process/backoff", "internal/foundation/mark"}},
 	{"dev", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
 	{"e2e-multicluster", []string{"federation", "unitization", "xds-relay", "agents", "client", "crds", "process", "dev", "internal"}},
@@ -321,6 +321,7 @@ func upward(pkg, target string) string {
 var shared = []string{
 	"internal/foundation/await",
 	"internal/foundation/elide",
+	"internal/foundation/podconfig",
 	"internal/foundation/reason",
 	"internal/foundation/system",
 	"internal/foundation/yamlfile",

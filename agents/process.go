@@ -141,7 +141,8 @@ func newProcess(config Config, log *slog.Logger, replica *Replica) (_ *Process, 
 	if config.Listen.Pods != "" {
 		p.pods = pods.New(pods.Config{
 			Cluster: config.Cluster, Listener: p.listeners[podsListener], TLS: p.identity.Open(), Tokens: replica.connection,
-			Signer: join.PodSigner{Source: p.identity, Servers: p.joinServers(), Dial: p.cut.Dialer()}, Log: p.log,
+			Programs: replica.connection,
+			Signer:   join.PodSigner{Source: p.identity, Servers: p.joinServers(), Dial: p.cut.Dialer()}, Log: p.log,
 		})
 		p.authorities = kubernetes.NewAuthorities(replica.connection, p.identity.Authorities, replica.lease.Confirmed, p.log)
 	}

@@ -16,7 +16,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
+	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/sidecar/internal/probe"
 )
 
@@ -100,6 +101,31 @@ func (s *Sidecar) podReady(ctx context.Context) error {
 
 	if s.pod.wrapper && s.pod.Program.Readiness != nil && !s.runner.Since().IsZero() {
 		return s.pod.probe(ctx, s.pod.Program.Readiness.ProbeHandler)
+	}
+	return nil
+}
+
+// reportProgram tells the agent whether a wrapped program serves, so that a Recovery waits for it. The pod's readiness can't say that.
+func (s *Sidecar) reportProgram(ctx context.Context) error {
+	warnings := rate.Sometimes{Interval: time.Minute}
+	var sent string
+	var sentAt time.Time
+
+	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
+		pause = 250 * time.Millisecond
+		state := s.instance.NotServing()
+		if state == sent && time.Since(sentAt) < podconfig.ReportEvery {
+			continue
+		}
+
+		call, cancel := context.WithTimeout(ctx, 2*answerWithin)
+		err := s.config.folder().ReportProgram(call, state)
+		cancel()
+
+		if sent, sentAt = state, time.Now(); err != nil && ctx.Err() == nil {
+			pause, sentAt = retryAfter, time.Time{}
+			warnings.Do(func() { s.log.Warn("can't tell the agent whether the program serves", "error", err) })
+		}
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"pentad.dev/pentad/federation/identity/join"
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
 	"pentad.dev/pentad/sidecar/internal/child"

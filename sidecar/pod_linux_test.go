@@ -26,7 +26,7 @@ import (
 	"pentad.dev/pentad/federation/identity"
 	"pentad.dev/pentad/internal/control/joblease"
 	"pentad.dev/pentad/internal/control/joblease/leasepb"
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 	"pentad.dev/pentad/process/loopback"
 	"pentad.dev/pentad/sidecar/internal/child"
 )

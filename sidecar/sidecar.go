@@ -291,6 +291,9 @@ func (s *Sidecar) serve(ctx context.Context) error {
 	if s.instance != nil {
 		group.Go(func() error { return s.instance.Run(ctx) })
 	}
+	if s.instance != nil && s.runner != nil && s.pod != nil && s.config.Pod != nil {
+		group.Go(func() error { return s.reportProgram(ctx) })
+	}
 	if loopback := s.listeners["xds"]; loopback != nil {
 		group.Go(func() error { return stopped(s.loopback.Serve(netutil.LimitListener(loopback, maxConnections))) })
 	}

@@ -11,7 +11,7 @@ declare -A parts=(
 	[provider]='kube/kind ^Test'
 	[example]='kube/providers ^Test'
 	[clusters]='clusters ^Test(AClusterGetsServiceEntries|KubectlAndOrders|ClustersOfKubeFedJoin)'
-	[applications]='clusters ^Test(Division|TheLargestApplication)'
+	[applications]='clusters ^Test(Division|Injection|TheLargestApplication)'
 	[helm]='helm ^Test'
 	[systemd]='systemd ^Test'
 	[tutorials]='tutorials ^Test.*Kind'
@@ -55,6 +55,10 @@ for part; do
 	if [ "$part" = helm ]; then
 		PENTAD_HELM=$(tools/helm.sh)
 		export PENTAD_HELM
+	fi
+	if [[ $tests = *TestInjection* && -z ${PENTAD_ENVOY:-} ]]; then
+		PENTAD_ENVOY=$(tools/envoy.sh)
+		export PENTAD_ENVOY
 	fi
 	echo "== $part"
 	if go test -tags e2e -count 1 -v -vet=off -timeout 30m -run "^($tests)\$${run#"${run%%/*}"}" "./e2e-multicluster/$package"; then

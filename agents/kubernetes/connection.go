@@ -72,6 +72,7 @@ type Connection struct {
 
 	informers []cache.SharedIndexInformer
 	access    *access
+	programs  programs
 	// rest is nil in a Connection from NewConnection.
 	rest *rest.Config
 }

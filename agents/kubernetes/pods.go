@@ -69,10 +69,10 @@ func (o objects) labelsOf(s *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint)
 	if p == nil || e.TargetRef.UID != "" && e.TargetRef.UID != p.UID {
 		return nil, false
 	}
-	return limitLabels(p.Labels, min(model.MaxEndpointLabels, labelsPerSlice/len(s.Endpoints))), true
+	return limitLabels(o.programs.addTo(p.Labels, p), min(model.MaxEndpointLabels, labelsPerSlice/len(s.Endpoints))), true
 }
 
-// limitLabels returns labels of at most limit bytes. It keeps those of lanes, canaries and units, and then the shortest ones.
+// limitLabels returns labels of at most limit bytes. It keeps those of lanes, canaries, units and programs, and then the shortest ones.
 func limitLabels(labels map[string]string, limit int) map[string]string {
 	size := func(key string) int { return len(key) + len(labels[key]) + labelOverhead }
 	total := 0
@@ -83,7 +83,7 @@ func limitLabels(labels map[string]string, limit int) map[string]string {
 		return labels
 	}
 	kept := map[string]string{}
-	for _, key := range []string{model.LabelLane, model.LabelTrack, model.LabelApplication, v1alpha1.LabelUnit} {
+	for _, key := range []string{model.LabelLane, model.LabelTrack, model.LabelApplication, v1alpha1.LabelUnit, v1alpha1.LabelNotServing} {
 		if value, ok := labels[key]; ok {
 			kept[key], limit = value, limit-size(key)
 		}

@@ -102,6 +102,8 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 		return fmt.Errorf("the informers have stopped: %w", err)
 	}
 	defer stop()
+	s.connection.programs.notify(seen.pod)
+	defer s.connection.programs.notify(nil)
 	complete := make(chan struct{})
 	running.Go(func() {
 		if cache.WaitFor(ctx, "", synced...) {
@@ -131,7 +133,7 @@ func (s *Source) Run(ctx context.Context, out source.Sink) error {
 	r := &reading{source: s, out: out, seen: seen, conditions: conditions, events: s.connection.Events(ctx), translator: newTranslator(objects{
 		services: s.connection.Services.GetIndexer(), slices: s.connection.EndpointSlices.GetIndexer(),
 		namespaces: s.connection.Namespaces.GetIndexer(), nodes: s.connection.Nodes.GetIndexer(), exports: s.connection.ServiceExports.GetIndexer(),
-		pods: s.connection.Pods.GetIndexer(),
+		pods: s.connection.Pods.GetIndexer(), programs: &s.connection.programs,
 	})}
 	r.translator.source = s.name
 	return r.run(ctx, complete)

@@ -41,6 +41,8 @@ type site struct {
 	dir     string
 	// declared gets the steps of the intent.
 	declared chan feed.Batch
+	// connection is that of the last run.
+	connection *Connection
 }
 
 func newSite(t *testing.T, objects ...runtime.Object) *site {
@@ -74,6 +76,7 @@ func (s *site) declare(spec string) {
 func (s *site) run() (stop func()) {
 	s.Helper()
 	connection := NewConnection(s.core, s.exports, s.pods, quiet)
+	s.connection = connection
 	reader, err := (&Settings{Connection: connection}).New(source.Environment{Name: "kubernetes", Cluster: "hz-a-k8s", Intent: s, Dir: s.dir, Log: quiet})
 	check(s, err)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -20,6 +20,8 @@ import (
 // objects are the cluster's objects: the caches of informers, or those of a test.
 type objects struct {
 	services, slices, namespaces, nodes, exports, pods cache.Indexer
+	// programs may be nil.
+	programs *programs
 }
 
 // get returns an object, or nil.

@@ -40,11 +40,7 @@ func (c Client) Certificate(ctx context.Context, token, name string, request []b
 	if err != nil {
 		return nil, err
 	}
-	call.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
-	config := identity.Unidentified(c.Authorities, identity.RoleAgent)
-	config.VerifyConnection = c.verify
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
-	answer, err := (&http.Client{Transport: transport}).Do(call)
+	answer, err := c.send(call, token)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +57,14 @@ func (c Client) Certificate(ctx context.Context, token, name string, request []b
 		return nil, fmt.Errorf("%w: %s", join.ErrRefused, bytes.TrimSpace(body))
 	}
 	return nil, fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(body))
+}
+
+func (c Client) send(call *http.Request, token string) (*http.Response, error) {
+	call.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
+	config := identity.Unidentified(c.Authorities, identity.RoleAgent)
+	config.VerifyConnection = c.verify
+	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
+	return (&http.Client{Transport: transport}).Do(call)
 }
 
 // verify accepts the agent of the pod's own cluster alone.

@@ -54,15 +54,16 @@ type Signer interface {
 	Sign(context.Context, *identitypb.PodRequest) (*identitypb.CertificateResponse, error)
 }
 
-// Config is what a Service needs. All fields are required.
+// Config is what a Service needs. All fields except Programs are required.
 type Config struct {
 	Cluster  string
 	Listener net.Listener
 	// TLS is the configuration of the listener. It must accept callers without a certificate.
-	TLS    *tls.Config
-	Tokens Tokens
-	Signer Signer
-	Log    *slog.Logger
+	TLS      *tls.Config
+	Tokens   Tokens
+	Signer   Signer
+	Programs Programs
+	Log      *slog.Logger
 }
 
 // Certificate is the answer to a pod.
@@ -79,18 +80,21 @@ func Audience(cluster string) string { return "pentad/" + cluster }
 // Service answers pods.
 type Service struct {
 	Config
-	limit *rate.Limiter
+	limit, reports *rate.Limiter
 }
 
 // New returns a Service. Run closes the listener.
 func New(cfg Config) *Service {
-	return &Service{Config: cfg, limit: rate.NewLimiter(perSecond, atOnce)}
+	return &Service{Config: cfg, limit: rate.NewLimiter(perSecond, atOnce), reports: rate.NewLimiter(reportsPerSecond, reportsPerSecond)}
 }
 
 // Run serves until ctx is done.
 func (s *Service) Run(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+Path, s.answer)
+	if s.Programs != nil {
+		mux.HandleFunc("PUT "+programPath, s.takeReport)
+	}
 	server := &http.Server{
 		Handler: mux, MaxHeaderBytes: maxHeader, ReadTimeout: answerWithin, WriteTimeout: 2 * answerWithin, IdleTimeout: answerWithin,
 		ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug), // a pod that dials with another authority is not this agent's problem

@@ -27,7 +27,10 @@ import (
 )
 
 // cluster plays the API server and the federation servers.
-type cluster struct{ signed []*identitypb.PodRequest }
+type cluster struct {
+	signed []*identitypb.PodRequest
+	states chan string
+}
 
 func (c *cluster) Account(_ context.Context, token, audience string) (Account, error) {
 	if audience != "pentad/k1" || token != "good" {
@@ -81,7 +84,7 @@ func serve(t *testing.T, c *cluster) (address string, authority *ca.Authority) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := New(Config{Cluster: "k1", Listener: listener, TLS: source.Open(), Tokens: c, Signer: c, Log: slog.New(slog.DiscardHandler)})
+	service := New(Config{Cluster: "k1", Listener: listener, TLS: source.Open(), Tokens: c, Signer: c, Programs: c, Log: slog.New(slog.DiscardHandler)})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- service.Run(ctx) }()

@@ -57,6 +57,12 @@ func runsInPod() bool {
 		if err := runStandIn(os.Args[2]); err != nil {
 			log.Fatal(err)
 		}
+	case "query":
+		if err := queryStore(); err != nil {
+			log.Fatal(err)
+		}
+	case "write":
+		log.Fatal(writeTo(os.Args[2]))
 	case "greet":
 		if err := greet(os.Args[2]); err != nil {
 			log.Fatal(err)

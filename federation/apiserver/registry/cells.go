@@ -36,7 +36,11 @@ func unfitForCells(lookup v1alpha1.Lookup, app, was *v1alpha1.Application, conte
 	sites := placement.Sites(placement.Input{Lookup: lookup, Application: &v1alpha1.Application{Spec: app.Spec}})
 	for _, cluster := range slices.Sorted(maps.Keys(sites)) {
 		v := placement.Variant(lookup, app.Spec.Overrides, cluster, sites[cluster])
-		if _, err := content.Render(v); err != nil {
+		next, err := content.Render(v)
+		if err == nil {
+			err = checkInjection(lookup, was, cluster, next)
+		}
+		if err != nil {
 			return field.ErrorList{field.Forbidden(resourcesPath, fmt.Sprintf("in cluster %s: %v", cluster, err))}
 		}
 		if len(layout.PerCell) == 0 {

@@ -208,3 +208,27 @@ func TestTheWorkloadsOfAClusterAreLimited(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestInjectionIsNotTurnedOnIfTheServiceWouldLoseItsPods(t *testing.T) {
+	named := strings.NewReplacer("port: http", "port: 8080", "targetPort: http", "targetPort: 8080").Replace(input("service"))
+	unnamed := strings.Replace(named, "name: http, containerPort", "containerPort", 1)
+	off := func(text string) string { return strings.Replace(text, `"true"`, `"false"`, 1) }
+
+	for i, c := range []struct {
+		before, after string
+		refused       bool
+	}{
+		{"", unnamed, false},
+		{off(unnamed), unnamed, true},
+		{off(unnamed), named, true},
+		{off(unnamed), off(named), false},
+		{off(named), named, false},
+		{unnamed, unnamed, false},
+		{unnamed, off(unnamed), false},
+	} {
+		err := manifest.CheckInjection(must(render(c.before, siteWith("rz01"))), must(render(c.after, siteWith("rz01"))))
+		if (err != nil) != c.refused {
+			t.Errorf("case %d: got %v", i, err)
+		}
+	}
+}

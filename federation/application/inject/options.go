@@ -13,7 +13,7 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"pentad.dev/pentad/crds/v1alpha1"
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // The annotations that change what is injected. They count on the workload, and on its pod template.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	kjson "k8s.io/apimachinery/pkg/util/json"
 
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // pod has the fields of a pod template that injection reads. Changes go to the template itself, so that unknown fields stay.

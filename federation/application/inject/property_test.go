@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	kjson "sigs.k8s.io/json"
 
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // randomServer returns a Deployment and its Service that injection must take. The first container serves at 8080.

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // GuardPortName names the guard's port if the application's port has no name.

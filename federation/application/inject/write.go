@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"pentad.dev/pentad/internal/control/podconfig"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // The names of what is injected.
@@ -295,6 +295,10 @@ func (p *plan) wrap(settings podconfig.Settings) {
 	setEnv(c, podVariables())
 	for _, mount := range append(ownMounts(), corev1.VolumeMount{Name: binVolume, MountPath: podconfig.DirBin, ReadOnly: true}) {
 		add(c.fields, "volumeMounts", encode(mount))
+	}
+
+	if p.entry != nil {
+		_ = unstructured.SetNestedField(p.Templates[0], "true", "metadata", "labels", podconfig.LabelWrapped) // readPod has checked the types
 	}
 
 	p.probeWrapper()

@@ -13,7 +13,25 @@ import (
 
 // inject adds the sidecar to the copies that ask for it. It doesn't look at whose turn it is, so a move restarts no pod.
 func (c Content) inject(objects []*unstructured.Unstructured, site *v1alpha1.Site) error {
-	var workloads []inject.Workload
+	return inject.Into(objects, workloadsOf(objects, site), inject.Site{
+		Cluster:      site.Cluster,
+		Region:       site.Region,
+		Center:       site.Center,
+		SidecarImage: c.Cells.SidecarImage,
+		EnvoyImage:   c.Cells.EnvoyImage,
+	})
+}
+
+// CheckInjection refuses to turn injection on in a way that would leave a Service without pods. It takes what Render returns for one
+// cluster, from the release that runs there and from the next.
+func CheckInjection(before, after []*unstructured.Unstructured) error {
+	rendered := func(objects []*unstructured.Unstructured) inject.Rendered {
+		return inject.Rendered{Objects: objects, Workloads: workloadsOf(objects, &v1alpha1.Site{})}
+	}
+	return inject.CheckChange(rendered(before), rendered(after))
+}
+
+func workloadsOf(objects []*unstructured.Unstructured, site *v1alpha1.Site) (workloads []inject.Workload) {
 	for _, object := range objects {
 		w := inject.Workload{Object: object, Templates: PodTemplates(object)}
 		if len(w.Templates) == 0 {
@@ -32,14 +50,7 @@ func (c Content) inject(objects []*unstructured.Unstructured, site *v1alpha1.Sit
 		}
 		workloads = append(workloads, w)
 	}
-
-	return inject.Into(objects, workloads, inject.Site{
-		Cluster:      site.Cluster,
-		Region:       site.Region,
-		Center:       site.Center,
-		SidecarImage: c.Cells.SidecarImage,
-		EnvoyImage:   c.Cells.EnvoyImage,
-	})
+	return workloads
 }
 
 // NamesNewPort reports whether an object is a Service that leads to a port which only injected pods have.

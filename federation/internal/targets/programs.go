@@ -6,12 +6,13 @@ import (
 
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/catalog"
+	"pentad.dev/pentad/internal/foundation/podconfig"
 )
 
 // Programs says whether the instances of a service really serve. One under pentad run is also ready while it only holds requests.
 type Programs struct {
 	serving bool
-	// idle describes a program that doesn't serve, and doubtful one that may have the wrong address for its store.
+	// idle describes a program that doesn't serve, and doubtful one that may have the wrong address for its store, or has not reported.
 	idle, doubtful string
 }
 
@@ -19,7 +20,10 @@ type Programs struct {
 func ProgramsOf(s *catalog.Service) Programs { return instancesOf(s).programs }
 
 func programOf(cluster string, labels map[string]string, ready bool) Programs {
-	if state := labels[v1alpha1.LabelNotServing]; state != "" {
+	// An agent that has just started knows no state yet. That must not count as an outage.
+	if state := labels[v1alpha1.LabelNotServing]; state == podconfig.Unreported {
+		return Programs{doubtful: fmt.Sprintf("has not told the agent of cluster %s whether it serves: read its log there", cluster)}
+	} else if state != "" {
 		return Programs{idle: fmt.Sprintf("is not serving in cluster %s (%s): read its log there", cluster, state)}
 	}
 	if store := labels[v1alpha1.LabelUnusedStore]; store != "" {

@@ -89,15 +89,22 @@ func (i *Instance) registration(now state) registration {
 	} else if i.Healthy() != nil {
 		r.State = "Unhealthy"
 	}
-	if now.phase != serving {
-		names := map[phase]string{waiting: "waiting", starting: "starting", gone: "exited"}
-		r.Labels = map[string]string{v1alpha1.LabelNotServing: names[now.phase]}
-	} else if i.lacksStore() {
-		r.Labels = map[string]string{v1alpha1.LabelNotServing: "cannot-reach-its-store"}
+	if why := i.notServing(now); why != "" {
+		r.Labels = map[string]string{v1alpha1.LabelNotServing: why}
 	} else if unused := i.UnusedStore(); unused != "" {
 		r.Labels = map[string]string{v1alpha1.LabelUnusedStore: unused}
 	}
 	return r
+}
+
+// NotServing returns the value of v1alpha1.LabelNotServing, which is empty while the program serves.
+func (i *Instance) NotServing() string { return i.notServing(i.state()) }
+
+func (i *Instance) notServing(now state) string {
+	if now.phase == serving && i.lacksStore() {
+		return "cannot-reach-its-store"
+	}
+	return map[phase]string{unknown: "waiting", waiting: "waiting", starting: "starting", gone: "exited"}[now.phase]
 }
 
 func (i *Instance) lacksStore() bool {

@@ -22,6 +22,7 @@ spec:
       labels:
         app: git
         pentad.dev/unit: rz01
+        pentad.dev/wrapped: "true"
     spec:
       containers:
       - env:

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	kjson "sigs.k8s.io/json"
@@ -40,6 +41,16 @@ const (
 
 // DrainSeconds is the longest time for which a pod that is being deleted waits for its callers to leave.
 const DrainSeconds = 10
+
+// LabelWrapped is "true" on a pod that takes calls for a wrapped program. The wrapper tells the agent whether that program serves.
+const LabelWrapped = "pentad.dev/wrapped"
+
+const (
+	// ReportEvery is the pause between two equal reports, and ReportLasts how long the agent keeps one.
+	ReportEvery, ReportLasts = 10 * time.Second, 35 * time.Second
+	// Unreported is the state of a program about which the agent has no report.
+	Unreported = "unreported"
+)
 
 // The volumes of an injected pod, and their files.
 const (
