@@ -81,6 +81,11 @@ func DecodeReport(key string, value []byte) (Report, error) {
 			p := &o.Problems[i]
 			p.Object, p.Message = cut(p.Object), cut(p.Message)
 		}
+		o.Findings = o.Findings[:min(len(o.Findings), MaxFindings)]
+		for i := range o.Findings {
+			f := &o.Findings[i]
+			f.Object, f.Message = cut(f.Object), cut(f.Message)
+		}
 		for i, w := range o.Workloads {
 			o.Workloads[i].Unreserved = cut(w.Unreserved)
 			if min(w.Wanted, w.Ready, w.Unschedulable, w.Max) < 0 {

@@ -37,6 +37,9 @@ func FuzzRecords(f *testing.F) {
 	for range 30 {
 		report, _ := json.Marshal(Report{Run: &Outcome{Problems: slices.Repeat([]Problem{{Message: strings.Repeat("杭", rnd.IntN(700))}}, rnd.IntN(40))}})
 		weights, _ := json.Marshal(Weights{"a": rnd.Int32N(200) - 50})
+		finding := Finding{Problem: Problem{Message: strings.Repeat("杭", rnd.IntN(700))}}
+		findings, _ := json.Marshal(Report{Run: &Outcome{Findings: slices.Repeat([]Finding{finding}, rnd.IntN(40))}})
+		f.Add(findings)
 		f.Add(report)
 		f.Add(weights)
 	}
@@ -47,6 +50,11 @@ func FuzzRecords(f *testing.F) {
 		long := func(p Problem) bool { return len(p.Message) > MaxText || !utf8.ValidString(p.Message) }
 		if r, _ := DecodeReport("k", value); r.Run != nil && (len(r.Run.Problems) > MaxProblems || slices.ContainsFunc(r.Run.Problems, long)) {
 			t.Errorf("got problems %v", r.Run.Problems)
+		}
+		longFinding := func(f Finding) bool { return long(f.Problem) }
+		r, _ := DecodeReport("k", value)
+		if r.Run != nil && (len(r.Run.Findings) > MaxFindings || slices.ContainsFunc(r.Run.Findings, longFinding)) {
+			t.Errorf("got findings %v", r.Run.Findings)
 		}
 	})
 }

@@ -113,6 +113,8 @@ type Outcome struct {
 	Workloads []Workload `json:"workloads,omitempty"`
 	// Problems has the first MaxProblems objects that aren't ready, followed by those that pruning has left.
 	Problems []Problem `json:"problems,omitempty"`
+	// Findings has the worst MaxFindings. Only Report.Run has any. They don't count for Health.
+	Findings []Finding `json:"findings,omitempty"`
 }
 
 // MaxProblems limits Outcome.Problems, and MaxText the bytes of each text in a Report.

@@ -30,6 +30,8 @@ type scaledUnits struct {
 	*units
 	// started limits the ready pods outside hz-a.
 	started atomic.Int32
+	// lacksSecret makes the clusters outside hz-a report a missing Secret.
+	lacksSecret atomic.Bool
 }
 
 func ordersImage(tag string) []runtime.RawExtension {
@@ -92,6 +94,10 @@ func (u *scaledUnits) reportFor(app *v1alpha1.Application, a v1alpha1.Assignment
 		r.Run = &application.Outcome{ReleaseRef: a.Run.ReleaseRef, Health: application.Ready}
 		if started := u.started.Load(); a.Cluster != "hz-a" && started < pods.Wanted {
 			pods.Ready, r.Run.Health = started, application.Progressing
+		}
+		if a.Cluster != "hz-a" && u.lacksSecret.Load() {
+			problem := application.Problem{Object: pods.Name, Message: "needs the Secret password"}
+			r.Run.Findings = []application.Finding{{Problem: problem, Kind: application.Missing}}
 		}
 		r.Run.Workloads, r.Pull = []application.Workload{pods}, &application.Outcome{ReleaseRef: a.Run.ReleaseRef, Health: application.Ready}
 	}
@@ -157,6 +163,24 @@ func TestAPlannedMoveScalesItsTargetFromZeroBeforeItFreezes(t *testing.T) {
 	if got := u.read("out").Status; got.Phase != v1alpha1.PhaseDone {
 		t.Errorf("got %+v, want Done", got)
 	}
+	u.assigns("8 8 0")
+}
+
+func TestAMissingSecretStopsAPlannedMoveButNoDisaster(t *testing.T) {
+	t.Parallel()
+	u := newScaledUnits(t, 1)
+	u.lacksSecret.Store(true)
+	s := u.plan("out", moveTo(v1alpha1.SwitchoverPlanned, "sh-a"))
+	if e := u.explains("out", "needs the Secret password"); e.Targets[0].Light != answers.Red {
+		t.Errorf("got %+v, want a red target", e.Targets)
+	}
+	_, err := u.api.Switchovers().Approve(t.Context(), s.Name, s.Status.PlanHash)
+	if !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), "application orders can't start pods in cluster sh-a") {
+		t.Errorf("got %v, want a refusal that names the application and the cluster", err)
+	}
+
+	u.approve(u.plan("lost", moveTo(v1alpha1.SwitchoverDisaster, "sh-a")))
+	u.reaches("lost", switchover.PhaseDone, patient)
 	u.assigns("8 8 0")
 }
 

@@ -173,6 +173,11 @@ func shortened(report application.Report) application.Report {
 				short.Problems = append(short.Problems, p)
 			}
 		}
+		short.Findings = slices.Clone(short.Findings)
+		for i := range short.Findings {
+			f := &short.Findings[i]
+			f.Object, f.Message = line(f.Object), line(f.Message)
+		}
 		*outcome = &short
 	}
 	return report

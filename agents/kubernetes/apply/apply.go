@@ -59,6 +59,8 @@ type Applier struct {
 	slots   chan struct{}
 	added   signal
 	pace    pace
+	// recheckEvery is a field so that tests can shorten it.
+	recheckEvery time.Duration
 
 	mu        sync.Mutex
 	apps      map[string]*app
@@ -79,6 +81,7 @@ type app struct {
 	releases  map[string]*release // by variant
 	histories map[string]*history // by object ID
 	interests map[interest]bool
+	lookups   lookups
 	deleted   string // the uid of the last deleted inventory, which the watch may still have
 }
 
@@ -102,7 +105,10 @@ func New(config Config) (*Applier, error) {
 	if err != nil {
 		return nil, fmt.Errorf("apply: %w", err)
 	}
-	return &Applier{config: config, cluster: c, slots: make(chan struct{}, workers), added: make(signal, 1), apps: map[string]*app{}}, nil
+	return &Applier{
+		config: config, cluster: c, slots: make(chan struct{}, workers), added: make(signal, 1), apps: map[string]*app{},
+		recheckEvery: recheckEvery,
+	}, nil
 }
 
 // Set replaces the order with the key APPLICATION or APPLICATION/UID. Nil means that the record is gone, which changes nothing in the cluster.

@@ -35,6 +35,7 @@ type cluster struct {
 	discovery *discovery.DiscoveryClient
 	lookups   singleflight.Group
 	kinds     sync.Map // from schema.GroupVersionKind to metav1.APIResource
+	statuses  sync.Map // from schema.GroupVersionResource to statusKind
 }
 
 func newCluster(config *rest.Config, namespace string) (*cluster, error) {

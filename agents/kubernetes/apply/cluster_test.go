@@ -216,7 +216,8 @@ func waitsForSecrets(r *rig) {
 	r.await(r.name, `"Ready"`)
 	r.set("sharer", application.Order{UID: "a", Assignment: assignment{Run: r.release(secret)}})
 	r.await("sharer", `"Ready"`)
-	r.wantQuietRestart()
+	delete(r.orders, "sharer")
+	r.wantQuietRestart("DRY secrets")
 	r.assign(assignment{Remove: true}, `"removed":true`)
 	r.wantWrites("DELETE deployments", "DELETE inventory")
 }

@@ -3,6 +3,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,6 +85,8 @@ type rig struct {
 	reports  sync.Map
 	// hang makes requests wait whose path contains this text.
 	hang atomic.Pointer[string]
+	// recheck replaces recheckEvery at the next restart, unless it is 0.
+	recheck time.Duration
 
 	mu       sync.Mutex
 	requests []string
@@ -120,7 +123,11 @@ func (r *rig) restart() {
 			for h := r.hang.Load(); h != nil && strings.Contains(q.URL.Path, *h) && q.Context().Err() == nil; h = r.hang.Load() {
 				time.Sleep(50 * time.Millisecond)
 			}
-			return next.RoundTrip(q)
+			response, err := next.RoundTrip(q)
+			if err == nil && q.Method != http.MethodPost && strings.Contains(q.URL.Path, "/secrets") && response.StatusCode < 400 {
+				r.Errorf("the agent has got a Secret: %s %s", q.Method, q.URL)
+			}
+			return response, err
 		})
 	})
 	a, err := New(Config{
@@ -134,6 +141,7 @@ func (r *rig) restart() {
 		Report: func(key string, report *application.Report) { r.reports.Store(key, report) },
 	})
 	must(r, err)
+	a.recheckEvery = cmp.Or(r.recheck, a.recheckEvery)
 	for key, order := range r.orders {
 		a.Set(key, &order)
 	}
@@ -173,20 +181,20 @@ func (r *rig) wantWrites(want ...string) {
 	}
 }
 
-// wantQuietRestart checks that a new agent finds the application ready without a write.
-func (r *rig) wantQuietRestart() {
+// wantQuietRestart checks that a new agent finds the application ready without a write, and with only these dry runs.
+func (r *rig) wantQuietRestart(dryRuns ...string) {
 	r.Helper()
 	r.stop()
 	r.writes()
 	r.restart()
 	r.await(r.name, `"run":{"health":"Ready"`)
-	r.wantWrites()
+	r.wantWrites(dryRuns...)
 }
 
 func (r *rig) object(document string) *unstructured.Unstructured {
 	u := parse(r, document)
 	if kind := u.GetKind(); u.GetNamespace() == "" && !strings.HasPrefix(kind, "Cluster") && !strings.HasPrefix(kind, "Validating") &&
-		kind != "Namespace" && kind != "CustomResourceDefinition" {
+		kind != "Namespace" && kind != "CustomResourceDefinition" && kind != "PersistentVolume" && !strings.HasSuffix(kind, "Class") {
 		u.SetNamespace(r.name)
 	}
 	return u

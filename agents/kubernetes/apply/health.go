@@ -31,7 +31,7 @@ func (p *pass) outcome(ref v1alpha1.ReleaseRef, objects []*object) *application.
 				err = waiting("waits for the objects that are applied before it")
 			}
 		case o.live != nil:
-			if err = o.health(); err == nil {
+			if err = p.judge(o); err == nil {
 				o.history.pods = podFindings{}
 			} else {
 				pods = p.inspectPods(o)

@@ -280,7 +280,7 @@ func (r *hookRun) before(event string, objects []*object) error {
 }
 
 // blocks reports whether an object has an error that keeps its release from being applied.
-func (o *object) blocks() bool { return o.err != nil && o.blocksHooks() }
+func (o *object) blocks() bool { return o.err != nil && o.blocksHooks() && !o.awaitsConversion() }
 
 // blocksHooks reports whether later hooks must wait for an object. Drift doesn't hold them.
 func (o *object) blocksHooks() bool { return o.unapplied() && o.action != correct && !handsOff(o.live) }

@@ -50,6 +50,8 @@ type object struct {
 	// needs is an object of the release that must be applied before the API server can judge this one.
 	needs *object
 	err   error
+	// verdict is what judge has found beside the health.
+	verdict verdict
 }
 
 // action is the write that an object needs.

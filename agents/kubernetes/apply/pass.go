@@ -77,6 +77,7 @@ func (a *Applier) pass(ctx context.Context, app *app) (map[string]application.Re
 	}
 	reports := p.carryOut(orders)
 	app.releases = p.releases
+	app.lookups.finish(app.wake)
 	maps.DeleteFunc(app.histories, func(_ string, h *history) bool { return time.Since(h.used) > 24*time.Hour })
 	return reports, p.again
 }
@@ -131,6 +132,7 @@ func (p *pass) deploy(report *application.Report) {
 		for _, o := range p.lent {
 			addProblem(report.Run, o.id, o.err.Error())
 		}
+		report.Run.Findings = p.findings(*v, run)
 		if v := p.order.Canary; v != nil {
 			canary = p.apply(v, roleCanary)
 			report.Canary = p.outcome(v.ReleaseRef, canary)
@@ -140,7 +142,7 @@ func (p *pass) deploy(report *application.Report) {
 		next = p.planNext(v)
 		p.check(next)
 		p.checkQuotas(next)
-		report.Next = p.outcome(v.ReleaseRef, next)
+		report.Next = p.outcome(v.ReleaseRef, p.checkReferences(next, run))
 	}
 	switch {
 	case p.order.Pull && p.order.Next != nil:

@@ -33,6 +33,7 @@ type history struct {
 	corrections map[string]int
 	drifted     time.Time
 	pods        podFindings
+	runs        runs
 }
 
 // plan returns the objects of a variant in the order of their writes, each with its action or its error. It only reads.

@@ -146,7 +146,7 @@ func (p *pass) discard(o *object) error {
 	if o.is("Secret", "Namespace") {
 		return nil
 	}
-	if err := p.fetch(o); err != nil {
+	if err := p.fetchServed(o); err != nil {
 		return err
 	}
 	if o.is(kindJob) && condition(o.live, "Complete") != nil { // it may have completed after its release was replaced

@@ -172,6 +172,8 @@ func TestWrongTypesReachTheAPIServer(t *testing.T) {
 				o.live = o.request()
 				o.drifts()
 				usage(o.wanted, 1, corev1.ResourceCPU)
+				referencesOf(o.declared, "shop")
+				o.edits(o.wanted, o.live)
 				if hash(o.declared.Object) != before {
 					t.Errorf("%s = %v: the release was changed", path, value)
 				}

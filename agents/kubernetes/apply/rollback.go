@@ -66,7 +66,7 @@ func (p *pass) leftBehind(objects []*object) (stuck []*object) {
 		switch {
 		case o.live != nil && isRefusal(o.err):
 			stuck = append(stuck, o)
-		case o.unapplied(), o.live != nil && o.health() != nil:
+		case o.unapplied(), o.live != nil && p.judge(o) != nil:
 			return nil
 		}
 	}

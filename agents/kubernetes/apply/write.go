@@ -21,7 +21,8 @@ func (p *pass) check(objects []*object) {
 		if o.err == nil && (o.action == change || o.action == adopt) {
 			o.err = p.dryRun(o)
 		}
-		if o.err == nil || o.declared == nil {
+		p.deferConversion(o, objects)
+		if o.err == nil || o.declared == nil || o.awaitsConversion() {
 			continue
 		}
 		if i := slices.IndexFunc(objects, o.waitsFor); i >= 0 {
@@ -116,6 +117,18 @@ func (p *pass) send(o *object, dryRun []string) (*unstructured.Unstructured, err
 	body := o.request()
 	p.adjustStrategy(o, body)
 	p.retainClaims(o, body)
+	if dryRun != nil {
+		p.keepEditedKeys(o, body)
+	}
+
+	result, err := p.client(o).Apply(p.as(o.namespace), o.name, body, options)
+	if !o.outgrewSchema(err) {
+		return result, err
+	}
+	if result, err = p.migrate(o, body, dryRun); err != nil || dryRun != nil {
+		return result, err
+	}
+	body.SetResourceVersion(result.GetResourceVersion())
 	return p.client(o).Apply(p.as(o.namespace), o.name, body, options)
 }
 
@@ -123,7 +136,7 @@ func (p *pass) send(o *object, dryRun []string) (*unstructured.Unstructured, err
 func (p *pass) converge(objects []*object) {
 	p.check(objects)
 	held := slices.ContainsFunc(objects, func(o *object) bool {
-		return o.err != nil && o.action != correct && !errors.Is(o.err, errNoSecret) && !handsOff(o.live)
+		return o.err != nil && o.action != correct && !errors.Is(o.err, errNoSecret) && !o.awaitsConversion() && !handsOff(o.live)
 	})
 	for _, o := range objects {
 		p.record(o, held)
@@ -175,6 +188,9 @@ func (p *pass) write(o *object) error {
 		if err := p.inheritFields(o); err != nil {
 			return err
 		}
+	}
+	if err := p.repair(o); err != nil {
+		return err
 	}
 	if err := p.switchStrategy(o); err != nil {
 		return err

@@ -104,7 +104,7 @@ func (r *run) atRest() summary {
 		return summary{ready: metav1.ConditionFalse, reason: "BadRelease", stalled: true}
 	case l.kind == noLag:
 		s.Message = fmt.Sprintf("release %d is ready in %s", s.Release.Number, list(names(placed)))
-		return summary{ready: metav1.ConditionTrue, reason: "RolledOut"}
+		return r.judgeFindings(placed)
 	}
 	s.Message = l.text
 	if l.kind == unknown {

@@ -40,6 +40,8 @@ func (r *run) degradation(allReady bool) (text string) {
 		}
 		if now := r.lagOf(m); now.kind == pending || now.kind == unready { // worse lags are Stalled at once
 			l.last, l.why = r.Now, now.text
+		} else if now.kind == noLag && m.faulty() {
+			l.last, l.why = r.Now, m.finding().String()
 		}
 		if r.Now.Sub(l.last) >= recovery {
 			continue

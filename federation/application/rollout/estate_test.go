@@ -49,6 +49,8 @@ type site struct {
 	pulled            string
 	untracked, dead   bool
 	share, autoscaled int32
+	// finding is reported about each release that runs, unless it is empty.
+	finding application.FindingKind
 }
 
 // estate simulates all that is around the state machine, and checks the invariants at each event.
@@ -258,6 +260,9 @@ func (e *estate) work(s *site) bool {
 	}
 	report := &application.Report{UID: o.UID, Order: o.Hash(), Removed: o.Remove,
 		Run: pods(o.Run, newRun), Canary: pods(o.Canary, newCanary), Next: outcome(o.Next, "", "")}
+	if report.Run != nil && s.finding != "" {
+		report.Run.Findings = []application.Finding{{Problem: application.Problem{Object: workload, Message: "a finding"}, Kind: s.finding}}
+	}
 	if s.name == "b" {
 		report.Next = outcome(o.Next, application.Refused, refused)
 	}

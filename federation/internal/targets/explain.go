@@ -68,6 +68,8 @@ func (c Cells) Explain(plan []v1alpha1.PlannedMove, r Reports) (all []answers.Ta
 		}
 		all = append(all, row.TargetCell)
 	}
+	all = c.workloads.markMissing(all)
+
 	lights := []string{answers.Red, answers.Yellow, answers.Green}
 	slices.SortStableFunc(all, func(a, b answers.TargetCell) int {
 		return cmp.Or(slices.Index(lights, a.Light)-slices.Index(lights, b.Light), cmp.Compare(b.Reconnect, a.Reconnect))

@@ -25,6 +25,7 @@ type Workloads struct {
 	Overlapping map[string][]string
 	// growing has a key for each target that an Application serves. It is true if the move will start replicas there.
 	growing map[Target]bool
+	missing []missing
 }
 
 // Grows reports whether the move starts replicas of a service in a cell.
@@ -57,6 +58,7 @@ func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
 				return r.Ready != nil && *r.Ready < r.Needed && (app.Spec.Division != nil || need.Reserved[r.Workload] > 0)
 			})
 			all.Rows = append(all.Rows, rows...)
+			all.noteMissing(app, need, reports[need.Cluster])
 			for _, cell := range need.Cells {
 				for _, service := range services {
 					all.growing[Target{cell, service}] = all.growing[Target{cell, service}] || grows
@@ -192,6 +194,9 @@ func workloadRows(in placement.Input, need placement.Need, report application.Re
 		if unknown == "" {
 			row.Release, row.Ready = report.Run.Number, &pods.Ready
 			row.Waits = cmp.Or(autoscalerObstacle(pods, reserved), shortage(pods, row.Needed), behind(app, need.Cluster, report))
+			if text := missingIn(app, report); text != "" && row.Waits != "" {
+				row.Waits += "; " + text
+			}
 		}
 		rows = append(rows, row)
 	}

@@ -103,6 +103,8 @@ func appClusterTone(c answers.ApplicationCluster) tone {
 		return bad
 	case application.Progressing, answers.ApplicationWaiting, answers.ApplicationRemoving:
 		return busy
+	case application.Health(application.Missing), application.Health(application.Failing):
+		return warn
 	}
 	return unknown
 }

@@ -16,6 +16,7 @@ import (
 	"pentad.dev/pentad/cmd/pentad/internal/cli"
 	"pentad.dev/pentad/cmd/pentad/internal/plain"
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/process"
 	"pentad.dev/pentad/process/backoff"
 )
@@ -105,5 +106,8 @@ func progress(o *v1alpha1.Application, err error) (line string, over bool, _ err
 	if o.Status.Failure != "" { // the phase is also RollingBack when the spec returns to the last good release
 		return line, true, fmt.Errorf("release %d of %s is Bad: see `pentad app show %[2]s`", o.Status.Release.Number, o.Name)
 	}
-	return line, meta.IsStatusConditionTrue(o.Status.Conditions, v1alpha1.ConditionReady), nil
+
+	// Waiting doesn't help where an agent may not look. The line says what is unknown.
+	c := meta.FindStatusCondition(o.Status.Conditions, v1alpha1.ConditionReady)
+	return line, c != nil && (c.Status == metav1.ConditionTrue || c.Reason == string(application.Unchecked)), nil
 }

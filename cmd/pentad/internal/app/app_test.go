@@ -65,11 +65,15 @@ func TestAWaitEndsOnlyWithTheOutcomeOfTheLatestChange(t *testing.T) {
 	for status, want := range map[string][2]bool{
 		`{observedGeneration: 1, conditions: [{type: Ready, status: "True"}]}`: {false, false},
 		`{observedGeneration: 2, conditions: [{type: Ready, status: "True"}]}`: {true, false},
-		`{observedGeneration: 1, phase: RolledBack}`:                           {false, false},
-		`{observedGeneration: 2, phase: RollingBack}`:                          {false, false},
-		`{observedGeneration: 2, phase: RollingBack, failure: crashed}`:        {true, true},
-		`{observedGeneration: 2, phase: RolledBack, failure: crashed}`:         {true, true},
-		`{observedGeneration: 2, phase: RolledOut}`:                            {false, false},
+
+		`{observedGeneration: 2, conditions: [{type: Ready, status: Unknown, reason: Unchecked}]}`: {true, false},
+		`{observedGeneration: 2, conditions: [{type: Ready, status: "False", reason: Missing}]}`:   {false, false},
+
+		`{observedGeneration: 1, phase: RolledBack}`:                    {false, false},
+		`{observedGeneration: 2, phase: RollingBack}`:                   {false, false},
+		`{observedGeneration: 2, phase: RollingBack, failure: crashed}`: {true, true},
+		`{observedGeneration: 2, phase: RolledBack, failure: crashed}`:  {true, true},
+		`{observedGeneration: 2, phase: RolledOut}`:                     {false, false},
 	} {
 		if _, over, err := progress(parse(t, "{metadata: {generation: 2}, status: "+status+"}"), nil); [2]bool{over, err != nil} != want {
 			t.Errorf("%s: got %t and %v, want over and failed to be %v", status, over, err, want)

@@ -83,6 +83,7 @@ func explainCluster(order application.Order, report application.Report, heard bo
 	addProblems(&row, report.Canary, "canary of release")
 	addProblems(&row, report.Next, "dry run of release")
 	addProblems(&row, report.Pull, "images of release")
+	addFindings(&row, report.Run)
 	unknown := func(why string) {
 		row.State, row.Problems = answers.ApplicationUnknown, slices.Insert(row.Problems, 0, why)
 	}
@@ -106,6 +107,24 @@ func addWorkloads(row *answers.ApplicationCluster, o *application.Outcome, canar
 	for _, w := range o.Workloads {
 		row.Ready, row.Wanted = row.Ready+w.Ready, row.Wanted+w.Wanted
 		row.Workloads = append(row.Workloads, answers.ApplicationWorkload{Name: w.Name, Canary: canary, Ready: w.Ready, Wanted: w.Wanted})
+	}
+}
+
+// addFindings adds the findings of an outcome. The kind of the worst one replaces the state Ready.
+func addFindings(row *answers.ApplicationCluster, o *application.Outcome) {
+	if o == nil {
+		return
+	}
+
+	if kind := o.Worst().Kind; kind != "" && row.State == string(application.Ready) {
+		row.State = string(kind)
+	}
+	for _, f := range o.Findings {
+		text := f.String()
+		if f.Kind == application.Note {
+			text = "note: " + text
+		}
+		row.Problems = append(row.Problems, text)
 	}
 }
 

@@ -16,6 +16,11 @@ func TestAClusterIsShownAsReadyOnlyOnACurrentReport(t *testing.T) {
 	release := v1alpha1.ReleaseRef{Number: 2, Digest: "d"}
 	order := application.Order{UID: "u", Assignment: v1alpha1.Assignment{Cluster: "a", Run: &v1alpha1.Variant{ReleaseRef: release}}}
 	type report = application.Report
+	finding := func(kind application.FindingKind) func(*report) {
+		return func(r *report) {
+			r.Run.Findings = []application.Finding{{Problem: application.Problem{Object: "o", Message: "m"}, Kind: kind}}
+		}
+	}
 	for _, c := range []struct {
 		heard  bool
 		change func(*report)
@@ -27,6 +32,9 @@ func TestAClusterIsShownAsReadyOnlyOnACurrentReport(t *testing.T) {
 		{true, func(r *report) { r.Order = "older" }, "Unknown 2 3/3 [the agent hasn't answered"},
 		{true, func(r *report) { r.UID = "deleted" }, "Unknown 0 0/0"},
 		{true, func(r *report) { r.Run, r.Next = nil, r.Run }, "Waiting 0 0/0 []"},
+		{true, finding(application.Missing), "Missing 2 3/3 [o: m]"},
+		{true, finding(application.Unchecked), "Unchecked 2 3/3 [o: m]"},
+		{true, finding(application.Note), "Ready 2 3/3 [note: o: m]"},
 		{true, func(r *report) {
 			r.Next = &application.Outcome{ReleaseRef: release, Health: application.Refused, Problems: []application.Problem{{Object: "o", Message: "quota"}}}
 		}, "Refused 2 3/3 [dry run of release 2: o: quota]"},

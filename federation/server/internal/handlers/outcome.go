@@ -50,7 +50,7 @@ func (s *Switchovers) explainOutcome(ctx context.Context, e *answers.Explanation
 	}
 	approval, opening := &e.Steps[0], &e.Steps[len(e.Steps)-1]
 	if len(e.Targets) > 0 && e.Targets[0].Light == answers.Red {
-		opening.Problems = append(opening.Problems, "a target cell has no ready instance")
+		opening.Problems = append(opening.Problems, "a target cell has no ready instance, or lacks an object that its pods need")
 	}
 	if why := obsolete(view, object); why != "" && !object.Spec.DryRun {
 		e.Obsolete, e.Waiting = true, "It can't be approved any more, because "+why+": delete it, and create another one."

@@ -26,7 +26,9 @@ func (s *Observer) RedTargets(o *v1alpha1.Switchover) (red []string) {
 	if o.Spec.Mode == v1alpha1.SwitchoverDisaster {
 		return nil
 	}
-	cells := s.Targets.Look().With(s.Targets.Workloads(o.Status.Plan))
+	workloads := s.Targets.Workloads(o.Status.Plan)
+	cells := s.Targets.Look().With(workloads)
+	red = workloads.Missing()
 	for _, t := range cells.Lacking(o.Status.Plan) {
 		red = append(red, t.Lack()+": "+cells.Remedy(t))
 	}
