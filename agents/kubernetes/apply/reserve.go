@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
+	join "pentad.dev/pentad/agents/kubernetes/manifest"
 	"pentad.dev/pentad/crds/v1alpha1"
 	"pentad.dev/pentad/federation/application"
 	"pentad.dev/pentad/federation/application/manifest"
@@ -69,7 +70,7 @@ func (p *pass) reserve(objects []*object) (left []*object) {
 		}
 		scaler := scalerWithID(id)
 		if err := p.giveBack(scaler); err != nil {
-			scaler.err = waiting("restore its minimum: %s", describe(err).message)
+			scaler.err = waiting("restore its minimum: %s", scaler.explain(err))
 			left, p.again = append(left, scaler), true
 		}
 	}
@@ -81,6 +82,18 @@ func scalerWithID(id string) *object {
 	o := &object{id: id, resource: scalerKinds[kind].resource}
 	o.namespace, o.name, _ = strings.Cut(rest, "/")
 	return o
+}
+
+// explain describes the error of a request for an autoscaler. It isn't part of the release, so "pentad app rights" is no remedy.
+func (o *object) explain(err error) string {
+	denied := denial.FindString(err.Error())
+	if denied == "" {
+		return describe(err).message
+	}
+	return fmt.Sprintf("%s; the cluster's administrator can allow it: "+
+		"kubectl -n %[2]s create role %[3]s --verb=get,patch --resource=%[4]s && "+
+		"kubectl -n %[2]s create rolebinding %[3]s --role=%[3]s --serviceaccount=%[2]s:%[5]s",
+		denied, o.namespace, "pentad-"+o.resource.Resource, o.resource.GroupResource(), join.Deployer)
 }
 
 // hold returns nil once a workload's autoscaler has the reserved replicas as its minimum, or its maximum if that is lower.
@@ -95,10 +108,11 @@ func (p *pass) hold(o *object, release []*object) error {
 	_, known := scalerKinds[kind]
 	declared := slices.ContainsFunc(release, func(other *object) bool { return other.id == scaler.id }) // Render has raised its minimum
 	if known && !declared {
-		if err := p.borrow(scaler, o, want); err != nil {
-			return fmt.Errorf("raise the minimum of %s to %d: %s", scaler.id, want, describe(err).message)
+		err := p.borrow(scaler, o, want)
+		if err != nil && o.minimum() < want {
+			return fmt.Errorf("raise the minimum of %s to %d: %s", scaler.id, want, scaler.explain(err))
 		}
-		if kind == kindAutoscaler {
+		if err == nil && kind == kindAutoscaler {
 			o.autoscaler = scaler.live
 		}
 	}
