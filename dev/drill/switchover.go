@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"pentad.dev/pentad/crds/v1alpha1"
+	"pentad.dev/pentad/dev/drill/evidence"
 	"pentad.dev/pentad/dev/drill/oracle"
 	"pentad.dev/pentad/dev/drill/report"
 	"pentad.dev/pentad/dev/sample/record"
@@ -195,42 +196,6 @@ func number(decimal string) uint64 {
 
 // watchMaps records every version of the ownership maps until ctx ends.
 func (d *Drill) watchMaps(ctx context.Context) error {
-	seen := map[string]uint64{}
-	for ctx.Err() == nil {
-		list, err := d.client.Unitizations().List(ctx, metav1.ListOptions{})
-		if err != nil {
-			_ = pause(ctx, 5*lookEvery)
-			continue
-		}
-		for i := range list.Items {
-			d.noteMap(&list.Items[i], seen)
-		}
-		watch, err := d.client.Unitizations().Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
-		if err != nil {
-			_ = pause(ctx, 5*lookEvery)
-			continue
-		}
-		for event := range watch.ResultChan() {
-			if u, ok := event.Object.(*v1alpha1.Unitization); ok {
-				d.noteMap(u, seen)
-			}
-		}
-		watch.Stop()
-	}
+	evidence.WatchMaps(ctx, d.client, d.recorder.owned)
 	return nil
-}
-
-func (d *Drill) noteMap(u *v1alpha1.Unitization, seen map[string]uint64) {
-	m := oracle.OwnershipMap{At: record.Now(), Unitization: u.Name, Epoch: number(u.Status.Epoch)}
-	if m.Epoch <= seen[u.Name] {
-		return
-	}
-	seen[u.Name] = m.Epoch
-	for _, r := range u.Status.Ranges {
-		m.Ranges = append(m.Ranges, oracle.OwnedRange{
-			From: int(r.From), To: int(r.To), Cells: slices.Clone(r.Cells), Frozen: r.State == v1alpha1.RangeFrozen,
-			Since: number(r.Since),
-		})
-	}
-	d.recorder.owned(m)
 }
