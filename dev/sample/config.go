@@ -27,6 +27,8 @@ type ServerConfig struct {
 
 	// Cluster is the cluster of the process. It is required, like Relays, for instances with a cell, because these have guards.
 	Cluster string `json:"cluster,omitempty"`
+	// Namespace is the namespace of the services, if they run in Kubernetes.
+	Namespace string `json:"namespace,omitempty"`
 	// Records is the folder for the journals of the guards. Each run of this process writes one. If it is empty, nothing is
 	// recorded.
 	Records string `json:"records,omitempty"`

@@ -31,7 +31,7 @@ func (s *Server) newGuarded(in Instance) (*guarded, error) {
 		observe = g.observe
 	}
 	g.guard, err = guard.New(guard.Config{
-		Cells: []string{in.Cell}, Service: in.Service, Relays: peers(s.cfg.Relays, source, identity.RoleRelay),
+		Cells: []string{in.Cell}, Service: fullName(in.Service, s.cfg.Namespace), Relays: peers(s.cfg.Relays, source, identity.RoleRelay),
 		Name: in.Name, Cluster: s.cfg.Cluster, Center: s.cfg.Center, Observer: observe, Dial: s.cut.Dialer(),
 		Drain: drainFor, Log: s.log,
 	})

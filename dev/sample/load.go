@@ -60,7 +60,7 @@ func NewLoad(cfg LoadConfig, log *slog.Logger) (_ *Load, err error) {
 		return nil, err
 	}
 	for _, name := range cfg.Services {
-		l.targets[name] = scheme + cfg.fullName(name)
+		l.targets[name] = scheme + fullName(name, cfg.Namespace)
 		if cfg.Proxy != "" {
 			l.targets[name] = "passthrough:///" + cfg.Proxy
 		}
@@ -80,8 +80,8 @@ func (l *Load) openGuards() error {
 	}
 	for _, w := range l.cfg.Writes {
 		l.guards[w.Service], err = guard.NewClient(guard.ClientConfig{
-			Relays: peers(l.cfg.Relays, l.identity, identity.RoleRelay), Service: w.Service, Patience: l.cfg.patience(),
-			Dial: l.cut.Dialer(), Log: l.log,
+			Relays: peers(l.cfg.Relays, l.identity, identity.RoleRelay), Service: fullName(w.Service, l.cfg.Namespace),
+			Patience: l.cfg.patience(), Dial: l.cut.Dialer(), Log: l.log,
 		})
 		if err != nil {
 			return fmt.Errorf("service %s: %w", w.Service, err)
@@ -98,7 +98,7 @@ func (l *Load) connect(name string) (*grpc.ClientConn, error) {
 		options = append(options, grpc.WithContextDialer(l.cut.Dial))
 	}
 	if l.cfg.Proxy != "" {
-		options = append(options, grpc.WithAuthority(l.cfg.fullName(name)))
+		options = append(options, grpc.WithAuthority(fullName(name, l.cfg.Namespace)))
 	}
 	if g := l.guards[name]; g != nil {
 		options = append(options, grpc.WithChainUnaryInterceptor(g.UnaryClientInterceptor(), countAttempts))

@@ -171,11 +171,11 @@ func (c *LoadConfig) addresses() map[string]string {
 }
 
 // fullName returns the name that a service has in the estate.
-func (c *LoadConfig) fullName(service string) string {
-	if c.Namespace == "" {
+func fullName(service, namespace string) string {
+	if namespace == "" {
 		return service
 	}
-	return service + "." + c.Namespace
+	return service + "." + namespace
 }
 
 func (c *LoadConfig) rate() float64 {
