@@ -14,7 +14,7 @@ spec:
   permit:
     duration: 5s
   services:
-  - name: orders
+  - name: orders.shop # the Service orders in the namespace shop
     reads:
     - /pentad.sample.v1.Orders/GetOrder
     - /pentad.sample.v1.Orders/ListOrders
