@@ -5,8 +5,10 @@ package clusters
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,35 +53,27 @@ func TestPublicChartsBecomeReady(t *testing.T) {
 	d := deploy(t, 1, process.Place{Region: "hangzhou", Center: cluster1})
 	d.loadShop()
 	d.replaceContainers(d.cluster(cluster1))
+
 	files := d.publicManifests()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		t.Run(name, func(t *testing.T) {
+			f := *d.federation
+			f.world = &world{TB: t, Provider: d.Provider, clusters: d.clusters}
+			d := &deploying{&f}
+			if name == "ingress-nginx" {
+				releaseIngressNginx(d, name, files[name])
+				return
+			}
 
-	const ingress = "ingress-nginx"
-	d.step("ingress", func() { releaseIngressNginx(d, ingress, files[ingress]) })
-	delete(files, ingress)
-
-	d.step("others", func() {
-		for name, file := range files {
-			d.releasePublic(name, file)
+			d.releasePublic(name, files[name])
 			d.declare(name, "placement: {}")
-		}
-		for name := range files {
-			if out, err := d.tryPentad("", "app wait "+name+" --timeout 4m"); err != nil {
-				t.Errorf("%s isn't ready: %s", name, out)
-			}
-		}
-		t.Log(d.pentad("app list"))
-		if t.Failed() {
-			t.Fatal(d.member(cluster1, "", "get pods -A"))
-		}
-
-		for name := range files {
+			d.wait(name)
 			if ready := d.hub("", "get application "+name+` -o jsonpath={.status.conditions[?(@.type=="Ready")].status}`); ready != "True" {
-				t.Errorf("%s: got Ready=%s, want True", name, ready)
+				t.Errorf("got Ready=%s, want True:\n%s", ready, d.pentad("app show "+name))
 			}
-			d.pentad("app delete " + name + " --now")
-		}
-		d.matches("^$", func(context.Context) (string, error) { return d.hub("", "get removals -o name"), nil })
-	})
+			d.deleteNow(name)
+		})
+	}
 }
 
 // releaseIngressNginx checks that the chart's webhook either works or refuses nothing.

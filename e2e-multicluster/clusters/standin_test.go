@@ -213,6 +213,9 @@ func withoutImages(namespace string, pod *corev1.PodSpec) {
 		replace(&pod.Containers[i], pod.RestartPolicy != corev1.RestartPolicyAlways)
 	}
 
+	if security := pod.SecurityContext; security != nil && security.RunAsUser == nil { // the public image would name one
+		security.RunAsUser = new(int64(65532))
+	}
 	pod.HostNetwork, pod.TerminationGracePeriodSeconds = false, new(int64(1))
 	for i, volume := range pod.Volumes {
 		if volume.HostPath != nil {
