@@ -48,6 +48,23 @@ func (d *deploying) releasePublic(name, file string) {
 	d.hub(packed, "apply --server-side --field-manager=pack -f -")
 }
 
+// bindClaims says that the claims of a manifest are bound. The provider has no volume controller.
+func (d *deploying) bindClaims(name, file string) {
+	d.Helper()
+	text, err := os.ReadFile(file)
+	d.must(err)
+	claims := strings.Count(string(text), "\nkind: PersistentVolumeClaim")
+	if claims == 0 {
+		return
+	}
+
+	list := "-n " + name + " get pvc -l pentad.dev/application -o name"
+	d.memberPrints(cluster1, list, fmt.Sprintf(`^(.+\n){%d}$`, claims))
+	for claim := range strings.FieldsSeq(d.member(cluster1, "", list)) {
+		d.member(cluster1, "", "-n "+name+" patch "+claim+` --subresource=status --type=merge -p {"status":{"phase":"Bound"}}`)
+	}
+}
+
 // The objects are the charts' own. The containers are not: see replaceContainers.
 func TestPublicChartsBecomeReady(t *testing.T) {
 	d := deploy(t, 1, process.Place{Region: "hangzhou", Center: cluster1})
@@ -67,6 +84,7 @@ func TestPublicChartsBecomeReady(t *testing.T) {
 
 			d.releasePublic(name, files[name])
 			d.declare(name, "placement: {}")
+			d.bindClaims(name, files[name])
 			d.wait(name)
 			if ready := d.hub("", "get application "+name+` -o jsonpath={.status.conditions[?(@.type=="Ready")].status}`); ready != "True" {
 				t.Errorf("got Ready=%s, want True:\n%s", ready, d.pentad("app show "+name))
