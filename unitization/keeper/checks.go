@@ -144,5 +144,5 @@ func (m *member) permitCheck() fence.Check {
 	if m.permits.client == nil {
 		return permitCheck(nil, nil)
 	}
-	return permitCheck(m.permits.client.Paths())
+	return m.permits.check(m.permits.client)
 }

@@ -196,7 +196,14 @@ func (k *Keeper) dialPeer(m fence.Member) (peerClient, error) {
 }
 
 func (k *Keeper) newPermits() *permits {
-	return &permits{store: k.config.Store, self: k.config.Center, clock: permit.SystemClock(), log: k.log, arrived: make(chan struct{}, 1)}
+	return &permits{
+		store:     k.config.Store,
+		self:      k.config.Center,
+		twoRelays: k.config.twoRelays(),
+		clock:     permit.SystemClock(),
+		log:       k.log,
+		arrived:   make(chan struct{}, 1),
+	}
 }
 
 func (k *Keeper) buildDriver(chosen driver, site fence.Site) (fence.Database, error) {
@@ -276,7 +283,7 @@ type Status struct {
 	PID int `json:"pid,omitempty"`
 	// Fuse is the time that the server has left unless a permit arrives. It is missing while the fuse is not set.
 	Fuse string `json:"fuse,omitempty"`
-	// Permit is the permit from the agent, and RelayPermit the one from a relay.
+	// Permit is the permit from the agent, or without agent.permits from the first of several relays, and RelayPermit the one from a relay.
 	Permit      *stream.ClientStatus `json:"permit,omitempty"`
 	RelayPermit *stream.ClientStatus `json:"relayPermit,omitempty"`
 	Findings    fence.Findings       `json:"findings,omitzero"`

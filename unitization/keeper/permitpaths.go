@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -14,7 +15,8 @@ import (
 )
 
 // permitPaths requests permits from the agent and from a relay at the same time. So the loss of one of them costs no time, and the precheck
-// knows that the other one works (STORE-49). A client is nil if the configuration has no address for it.
+// knows that the other one works (STORE-49). A client is nil if the configuration has no address for it. With Config.twoRelays, the first
+// relay takes the agent's place.
 type permitPaths struct{ agent, relays *stream.Client }
 
 // dialPermits returns the paths in the configuration. metrics may be nil.
@@ -34,12 +36,19 @@ func (k *Keeper) dialPermits(holder permit.Holder, metrics prometheus.Registerer
 		return stream.NewClient(config)
 	}
 	var p permitPaths
-	if p.agent, err = dial(identity.RoleAgent, k.config.Agent.Permits, stream.ClientConfig{Metrics: metrics}); err != nil {
+	role, first, relays := identity.RoleAgent, k.config.Agent.Permits, k.config.Relays
+	if k.config.twoRelays() {
+		role, first, relays = identity.RoleRelay, relays[:1], relays[1:]
+	}
+	if p.agent, err = dial(role, first, stream.ClientConfig{Metrics: metrics}); err != nil {
 		return nil, err
 	}
-	p.relays, err = dial(identity.RoleRelay, k.config.Relays, stream.ClientConfig{})
+	p.relays, err = dial(identity.RoleRelay, relays, stream.ClientConfig{})
 	return &p, err
 }
+
+// twoRelays reports whether both paths lead to relays. That is so in Kubernetes, where the agent grants no permits.
+func (c *Config) twoRelays() bool { return len(c.Agent.Permits) == 0 && len(c.Relays) > 1 }
 
 func (p *permitPaths) clients() (all []*stream.Client) {
 	for _, c := range []*stream.Client{p.agent, p.relays} {
@@ -79,6 +88,14 @@ func (p *permitPaths) Paths() (agent, relays *stream.ClientStatus) {
 	return status(p.agent), status(p.relays)
 }
 
+// check returns the check of the paths on which a client requests this member's permits.
+func (p *permits) check(client permitClient) fence.Check {
+	if p.twoRelays {
+		return twoRelaysCheck(client.Paths())
+	}
+	return permitCheck(client.Paths())
+}
+
 // permitCheck says whether the member would get a permit if it were the primary, and whether it would keep it after the loss of one process.
 func permitCheck(agent, relays *stream.ClientStatus) fence.Check {
 	agentProblem, agentRemedy := pathProblem(agent, "the agent", "agent.permits")
@@ -93,6 +110,22 @@ func permitCheck(agent, relays *stream.ClientStatus) fence.Check {
 		check.Finding, check.Remedy = "only relays grant permits: "+agentProblem, agentRemedy
 	default:
 		check.Light, check.Finding, check.Remedy = fence.Red, "the member gets no permit: "+agentProblem+"; "+relayProblem, agentRemedy
+	}
+	return check
+}
+
+// twoRelaysCheck is permitCheck for a keeper whose paths both lead to relays.
+func twoRelaysCheck(first, others *stream.ClientStatus) fence.Check {
+	firstProblem, firstRemedy := pathProblem(first, "the first relay", "relays")
+	otherProblem, otherRemedy := pathProblem(others, "another relay", "relays")
+	check := fence.Check{Name: fence.CheckPermit, Light: fence.Yellow, Remedy: cmp.Or(firstRemedy, otherRemedy)}
+	switch {
+	case firstProblem == "" && otherProblem == "":
+		check.Light, check.Finding = fence.Green, "two relays grant permits"
+	case firstProblem == "" || otherProblem == "":
+		check.Finding = "only one relay is known to grant permits: " + firstProblem + otherProblem
+	default:
+		check.Light, check.Finding = fence.Red, "the member gets no permit: "+firstProblem+"; "+otherProblem
 	}
 	return check
 }

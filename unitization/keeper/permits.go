@@ -47,6 +47,8 @@ type permits struct {
 	broken      breakage
 	// client is nil if the configuration has neither agent.permits nor relays.
 	client permitClient
+	// twoRelays says that both paths of client lead to relays.
+	twoRelays bool
 	// arrived has a value after each answer.
 	arrived chan struct{}
 

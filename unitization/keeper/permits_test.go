@@ -62,3 +62,23 @@ func TestThePermitCheckIsGreenOnlyWithTwoPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutTheAgentTwoRelaysMakeThePermitCheckGreen(t *testing.T) {
+	holder := (&Keeper{config: Config{Relays: []string{"a:1", "b:1"}}}).newPermits()
+	works, down := &stream.ClientStatus{Left: time.Second}, &stream.ClientStatus{Error: "refused"}
+	for paths, want := range map[fixedPaths]fence.Light{
+		{works, works}: fence.Green,
+		{works, down}:  fence.Yellow,
+		{down, works}:  fence.Yellow,
+		{down, down}:   fence.Red,
+	} {
+		if got := holder.check(paths); got.Light != want || strings.Contains(got.Finding+got.Remedy, "agent") {
+			t.Errorf("got %+v, want %s, and no word about the agent", got, want)
+		}
+	}
+}
+
+type fixedPaths struct{ first, second *stream.ClientStatus }
+
+func (fixedPaths) Ask()                                          {}
+func (p fixedPaths) Paths() (first, second *stream.ClientStatus) { return p.first, p.second }

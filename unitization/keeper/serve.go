@@ -117,7 +117,8 @@ func (k *Keeper) try(ctx context.Context, chosen driver, command []string, runni
 
 // tryPermits returns an error unless the agent or a relay grants this keeper a permit.
 func (k *Keeper) tryPermits(ctx context.Context) error {
-	paths, err := k.dialPermits(k.newPermits(), nil)
+	holder := k.newPermits()
+	paths, err := k.dialPermits(holder, nil)
 	if err != nil {
 		return err
 	}
@@ -127,7 +128,7 @@ func (k *Keeper) tryPermits(ctx context.Context) error {
 	defer cancel()
 	asking.Go(func() { _ = paths.Run(ctx) }) // it never fails
 	return persist(ctx, func(context.Context) error {
-		if check := permitCheck(paths.Paths()); check.Light == fence.Red {
+		if check := holder.check(paths); check.Light == fence.Red {
 			return fmt.Errorf("with the new keeper, %s: %s", check.Finding, check.Remedy)
 		}
 		return nil
