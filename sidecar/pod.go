@@ -46,7 +46,7 @@ func RunPodSidecar(ctx context.Context, settings string, log *slog.Logger) error
 	}
 
 	if p.Program != nil {
-		if err := copyExecutable(podconfig.Executable); err != nil {
+		if err := CopyExecutable(podconfig.Executable); err != nil {
 			return fmt.Errorf("copy pentad for the application's container: %w", err)
 		}
 	}
@@ -188,8 +188,8 @@ func enrolPod(ctx context.Context, config *Config, log *slog.Logger) error {
 	}
 }
 
-// copyExecutable gives the application's container a pentad. The sidecar's image has no cp.
-func copyExecutable(path string) error {
+// CopyExecutable copies the running program to path, unless that exists. It gives another container a pentad, whose image has no cp.
+func CopyExecutable(path string) error {
 	if _, err := os.Stat(path); err == nil {
 		return nil // the sidecar has restarted, and the copy may be in use
 	}

@@ -110,7 +110,7 @@ func TestReleaseReportsOneVersion(t *testing.T) {
 		"deb":     `for file in *.deb; do dpkg-deb --field $file Version; done | uniq`,
 		"rpm":     `rpm --dbpath $T --query --queryformat '%{VERSION}\n' --package *.rpm | uniq`,
 		"image":   `tar -xOf pentad-$V-image.tar index.json | grep -oP 'pentad.dev/pentad:\K[^"]+' | uniq`,
-		"charts": `for chart in member server; do helm show chart pentad-$chart-$V.tgz; done |
+		"charts": `for chart in member server store; do helm show chart pentad-$chart-$V.tgz; done |
 			sed -En 's/^(version|appVersion): //p' | uniq`,
 	} {
 		if got := r.run(t, script); got != r.version {

@@ -16,7 +16,7 @@ import (
 	"pentad.dev/pentad/sidecar"
 )
 
-// NewPodCommand returns pentad pod, whose commands only injection writes.
+// NewPodCommand returns pentad pod, whose commands only injection and the chart pentad-store write.
 func NewPodCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "pod", Short: "Run Pentad's processes in an injected pod", Args: cli.ExactArgs()}
 
@@ -27,6 +27,12 @@ func NewPodCommand() *cobra.Command {
 	cmd.AddCommand(run, podCommand("sidecar", "Run the pod's sidecar", func(cmd *cobra.Command, settings string, log *slog.Logger) error {
 		return sidecar.RunPodSidecar(cmd.Context(), settings, log)
 	}))
+	cmd.AddCommand(&cobra.Command{
+		Use:   "copy FILE",
+		Short: "Copy this program to a volume, for another container of the pod",
+		Args:  cli.ExactArgs("FILE"),
+		RunE:  func(_ *cobra.Command, args []string) error { return sidecar.CopyExecutable(args[0]) },
+	})
 	return cmd
 }
 
