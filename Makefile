@@ -76,7 +76,7 @@ drill-stores: build ## run the drills with real databases: PostgreSQL 15 and 18,
 dev: build ## run a whole estate on this machine, until Ctrl-C
 	@$(PENTAD) dev --data $(DATA) $(DEVFLAGS)
 
-kind: build ## run three regions as kind clusters, until Ctrl-C; needs Docker and kind (NODE_IMAGE=name: the nodes' image; DEVFLAGS: more flags)
+kind: build ## run two units with PostgreSQL in three kind clusters, until Ctrl-C; needs Docker and kind (NODE_IMAGE=name: the nodes' image; DEVFLAGS: more flags)
 	@$(PENTAD) dev --kind --data $(DATA) $(NODE_IMAGE:%=--node-image %) $(DEVFLAGS)
 
 idle: build ## measure an estate without traffic: processor time of each role, and growth on disk
@@ -180,7 +180,7 @@ e2e-clusters: build e2e-deps ## real Kubernetes clusters without containers, and
 		$(GO) test -tags e2e -count 1 -v -timeout $(if $(PENTAD_SOAK),2h,1h) -vet=off $(if $(RUN),-run '$(RUN)') $(if $(SKIP),-skip '$(SKIP)') \
 		./e2e-multicluster/kube/providers ./agents/kubernetes/apply ./e2e-multicluster/clusters
 
-e2e-kind: check-go ## test on kind clusters, with Docker (PARTS="helm systemd": only those; RUN=name: only those tests; NODE_IMAGE=name: with that node image)
+e2e-kind: check-go ## test on kind clusters, with Docker (PARTS="helm systemd": only those; RUN=name: only those tests; NODE_IMAGE=name: with that node image; IMAGES=file: PostgreSQL and Envoy from that archive)
 	@tools/e2e-kind.sh $(PARTS)
 
 e2e-dataplanes: build ## test calls through Envoy and gRPC in four languages while endpoints, relays and servers come and go (RUN=name: only those tests)

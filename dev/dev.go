@@ -38,6 +38,9 @@ func New(cfg Config) (*Dev, error) {
 		return nil, process.Usagef("data folder: must not be empty")
 	}
 	if cfg.Kind != nil {
+		if err := cfg.Kind.checkImages(); err != nil {
+			return nil, err
+		}
 		cfg.Listen = cmp.Or(cfg.Listen, ListenKind)
 	}
 	if err := checkListen(cfg.Listen); err != nil {
@@ -111,6 +114,13 @@ func (d *Dev) run(ctx context.Context) error {
 	if err := site.prepare(); err != nil {
 		return err
 	}
+	if cfg.Kind != nil {
+		stopFront, err := site.serveFront()
+		if err != nil {
+			return err
+		}
+		defer stopFront()
+	}
 	control, err := serveControl(site, uint32(os.Geteuid()))
 	if err != nil {
 		return err
@@ -168,7 +178,7 @@ func (s *Site) prepareClusters(ctx context.Context) (err error) {
 			if err := s.members.up(ctx); err != nil {
 				return err
 			}
-			return s.members.connect(ctx)
+			return s.connectMembers(ctx)
 		})
 		if err != nil {
 			return err

@@ -59,26 +59,27 @@ Ctrl-C stops everything; the same command continues later.
 // kindDirections is the rest of directions for an estate with kind clusters.
 func (s *Site) kindDirections() {
 	out := s.cfg.Out
-	fmt.Fprintf(out, "  logs        %s\n\n", s.path("logs"))
+	fmt.Fprintf(out, "  logs        %s\n  gateway     %s\n\n", s.path("logs"), s.front.url())
 	const row = "  %-10s %-10s %-20s %s\n"
 	fmt.Fprintf(out, row, "region", "context", "name in kind", "administrator's kubeconfig")
 	for _, m := range s.members {
 		fmt.Fprintf(out, row, m.Region, m.spec.Name, m.Name, m.Kubeconfig)
 	}
-	last := s.members[len(s.members)-1].Region
+	region := s.members[1].Region // it has a unit, and kubectl needs the first one
 	fmt.Fprintf(out, `%s
 Try, in another terminal:
 
   export KUBECONFIG=%s
-  kubectl get clusters,applications
-  kubectl --context %s -n shop logs deploy/caller --tail 5   # who answers its calls
+  kubectl get clusters,applications,stores,unitizations
+  curl -X POST '%s/orders?user=77'   # the answer names the user's cell
   sed s/blue/green/ %s | kubectl apply --server-side -f -   # a new release
   %s
+  %s recovery start leave-%s --mode Disaster
   %s
 
 Ctrl-C stops everything; the same command continues later.
-`, s.joinDirections(), shellWord(s.Kubeconfig()), s.members[0].spec.Name, shellWord(s.path("assets.yaml")),
-		s.devCommand("kill "+last), s.devCommand("start "+last))
+`, s.joinDirections(), shellWord(s.Kubeconfig()), s.front.url(), shellWord(s.path("orders.yaml")),
+		s.devCommand("kill "+region), shellWord(s.cfg.Binary), region, s.devCommand("start "+region))
 }
 
 // joinDirections says how a kind cluster of the user joins.

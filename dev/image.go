@@ -26,15 +26,19 @@ func readArchive(path string) (a archive, err error) {
 	if a.name, err = image.NameIn(path); err != nil {
 		return a, err
 	}
+	a.digest, err = fileDigest(path)
+	return a, err
+}
+
+func fileDigest(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return a, err
+		return "", err
 	}
 	defer file.Close()
 	hash := sha256.New()
 	_, err = io.Copy(hash, file)
-	a.digest = fmt.Sprintf("%x", hash.Sum(nil))
-	return a, err
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
 
 // prepareImage returns the archive that the user has named, or else writes one with the estate's own program.

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -37,6 +38,37 @@ type KindConfig struct {
 	Prefix string
 	// NodeImage is the image of new nodes. If it is empty, kind uses its default.
 	NodeImage string
+	// PostgresImage and EnvoyImage are the images of the databases and the gateways. Empty ones mean the defaults.
+	PostgresImage, EnvoyImage string
+	// Archive is a file with further images for the nodes, such as those two. It may be empty.
+	Archive string
+}
+
+// The images that the clusters pull, unless KindConfig names others.
+const (
+	DefaultPostgresImage = "docker.io/library/postgres:17"
+	DefaultEnvoyImage    = "docker.io/envoyproxy/envoy:distroless-v1.40.0"
+)
+
+func (c *KindConfig) postgresImage() string { return cmp.Or(c.PostgresImage, DefaultPostgresImage) }
+func (c *KindConfig) envoyImage() string    { return cmp.Or(c.EnvoyImage, DefaultEnvoyImage) }
+
+var validImage = regexp.MustCompile(`^\w[\w.:/@-]{0,511}$`)
+
+// checkImages refuses wrong names of images, and an archive that is no file.
+func (c *KindConfig) checkImages() error {
+	for flag, name := range map[string]string{"--postgres-image": c.postgresImage(), "--envoy-image": c.envoyImage()} {
+		if !validImage.MatchString(name) {
+			return process.Usagef("%s: %.100q must be the name of an image of at most 512 characters, as in registry.example/name:1", flag, name)
+		}
+	}
+	if c.Archive == "" {
+		return nil
+	}
+	if info, err := os.Stat(c.Archive); err != nil || !info.Mode().IsRegular() {
+		return process.Usagef("--load-archive: %.200q must be a file that `docker save` has written", c.Archive)
+	}
+	return nil
 }
 
 var validPrefix = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,29}$`)

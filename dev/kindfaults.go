@@ -103,5 +103,5 @@ func (f *faults) switchMembers(ctx context.Context, t target, run bool) (changed
 		}
 		changed = append(changed, m.spec.Name)
 	}
-	return changed, f.site.members.connect(ctx)
+	return changed, f.site.connectMembers(ctx)
 }

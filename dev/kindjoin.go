@@ -12,8 +12,8 @@ import (
 	"pentad.dev/pentad/client"
 )
 
-// loadedImage is the file in a node that has the digest of the archive that was loaded last.
-const loadedImage = "/kind/pentad-image"
+// These files in a node have the digests of the archives that were loaded last: Pentad's, and KindConfig.Archive.
+const loadedImage, loadedArchive = "/kind/pentad-image", "/kind/pentad-archive"
 
 // joinMembers takes the running clusters from any state to one in which they have joined, and run the sample.
 func (s *Site) joinMembers(ctx context.Context) error {
@@ -24,6 +24,9 @@ func (s *Site) joinMembers(ctx context.Context) error {
 	defer c.Close()
 	err = step(s.cfg.Out, "loading the image "+s.image.name, func(func(error)) error { return s.members.each(ctx, s.load) })
 	if err != nil {
+		return err
+	}
+	if err := s.loadArchive(ctx); err != nil {
 		return err
 	}
 	err = step(s.cfg.Out, "joining the clusters", func(waiting func(error)) error {
@@ -45,27 +48,59 @@ func (s *Site) joinMembers(ctx context.Context) error {
 	if _, err := s.pentad(ctx, "cluster", "contexts"); err != nil {
 		return err
 	}
-	return s.deploySample(ctx, c)
+	if err := s.installDatabases(ctx, c); err != nil {
+		return err
+	}
+	if err := s.deploySample(ctx, c); err != nil {
+		return err
+	}
+	return s.deployUnits(ctx, c)
+}
+
+// loadArchive gives the clusters the images of KindConfig.Archive, unless they have them.
+func (s *Site) loadArchive(ctx context.Context) error {
+	path := s.cfg.Kind.Archive
+	if path == "" {
+		return nil
+	}
+	digest, err := fileDigest(path)
+	if err != nil {
+		return err
+	}
+
+	return step(s.cfg.Out, "loading the images in "+path, func(func(error)) error {
+		return s.members.each(ctx, func(ctx context.Context, m member) error {
+			return m.unlessMarked(ctx, loadedArchive, digest, func(bool) error { return m.Load(ctx, path) })
+		})
+	})
+}
+
+// unlessMarked calls do, unless a file in the node has the digest, and then writes that file. again says that it had another digest.
+func (m member) unlessMarked(ctx context.Context, file, digest string, do func(again bool) error) error {
+	marked, err := m.Exec(ctx, "sh", "-c", `touch "$0" && cat "$0"`, file)
+	if err != nil || marked == digest {
+		return err
+	}
+	if err := do(marked != ""); err != nil {
+		return err
+	}
+	_, err = m.Exec(ctx, "sh", "-c", `printf %s "$1" >"$0"`, file, digest)
+	return err
 }
 
 // load gives a cluster the image, unless it has it. A new build has the name of the old one, so load also replaces the pods.
 func (s *Site) load(ctx context.Context, m member) error {
-	loaded, err := m.Exec(ctx, "sh", "-c", `touch "$0" && cat "$0"`, loadedImage)
-	if err != nil || loaded == s.image.digest {
-		return err
-	}
-	if err := m.Load(ctx, s.image.path); err != nil {
-		return err
-	}
-	if loaded != "" {
-		for _, namespace := range []string{manifest.Namespace, sampleNamespace} {
+	return m.unlessMarked(ctx, loadedImage, s.image.digest, func(again bool) error {
+		if err := m.Load(ctx, s.image.path); err != nil || !again {
+			return err
+		}
+		for _, namespace := range []string{manifest.Namespace, storeNamespace, sampleNamespace} {
 			if _, err := m.Kubectl(ctx, nil, "delete", "pods", "--all", "--timeout=5m", "--namespace", namespace); err != nil {
 				return err
 			}
 		}
-	}
-	_, err = m.Exec(ctx, "sh", "-c", `printf %s "$1" >"$0"`, loadedImage, s.image.digest)
-	return err
+		return nil
+	})
 }
 
 // join applies the manifest that a cluster needs now, with the commands that an administrator would use.

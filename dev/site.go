@@ -133,6 +133,7 @@ type Site struct {
 	host    kind.Host
 	image   archive
 	members members
+	front   front
 }
 
 // center is the state that a Site keeps for each center.
@@ -209,6 +210,11 @@ func (s *Site) prepare() error {
 	s.supervisor = newSupervisor(s.cfg.Binary, s.path("logs"), cmp.Or(s.cfg.StopGrace, stopGrace), s.cfg.Log, notify)
 	if err := s.layout(); err != nil {
 		return err
+	}
+	if s.cfg.Kind != nil {
+		if s.front.address, err = s.ports.address(frontName); err != nil {
+			return err
+		}
 	}
 	err = errors.Join(s.Heal(), s.ports.save(), writeKubeconfig(s.Kubeconfig(), s.apis, s.operator))
 	if err == nil && (s.shop != nil || s.bank != nil) {

@@ -2,6 +2,7 @@
 # Runs tests on real kind clusters, one package at a time. make e2e-kind calls it.
 #   tools/e2e-kind.sh [PART...]  only these parts; the part check only looks for Docker and kind
 #   NODE_IMAGE=NAME              the image of the nodes, instead of kind's default
+#   IMAGES=FILE                  an archive with the images of PostgreSQL and Envoy, which the tutorial otherwise pulls
 #   RUN=PATTERN                  only the tests of these parts that match, as for go test -run
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -33,6 +34,8 @@ done
 
 export CI=true # a test fails if a program that it needs is missing (process/suite)
 export PENTAD_E2E_PROVIDER=kind PENTAD_KIND_NODE_IMAGE=${NODE_IMAGE:-${PENTAD_KIND_NODE_IMAGE:-}}
+[ -z "${IMAGES:-}" ] || PENTAD_KIND_IMAGES=$(realpath -e "$IMAGES")
+export PENTAD_KIND_IMAGES
 if [ -z "${PENTAD_BINARY:-}" ]; then
 	make --no-print-directory build
 	export PENTAD_BINARY=$PWD/.bin/pentad
@@ -61,7 +64,7 @@ for part; do
 		export PENTAD_ENVOY
 	fi
 	echo "== $part"
-	if go test -tags e2e -count 1 -v -vet=off -timeout 30m -run "^($tests)\$${run#"${run%%/*}"}" "./e2e-multicluster/$package"; then
+	if go test -tags e2e -count 1 -v -vet=off -timeout 1h -run "^($tests)\$${run#"${run%%/*}"}" "./e2e-multicluster/$package"; then
 		passed+=" $part"
 	else
 		failed+=" $part"

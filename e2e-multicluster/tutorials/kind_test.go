@@ -9,8 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pentad.dev/pentad/e2e-multicluster/released"
 	"pentad.dev/pentad/internal/tooling/image"
@@ -19,6 +21,7 @@ import (
 const (
 	kindPage = "kind.md"
 	exports  = "export KUBECONFIG=$PWD/data/kubeconfig PATH=$PWD/.bin:$PATH\n"
+	orderOf7 = `curl -sS -X POST "$(cat data/gateway)/orders?user=7"`
 )
 
 // kindTerminal returns a terminal, and a unique name. That is the prefix of the estate's clusters, and the name of the user's own.
@@ -29,6 +32,7 @@ func kindTerminal(t *testing.T) (*terminal, string) {
 	term, name := newTerminal(t, t.TempDir()), "tutorial-"+strings.ToLower(rand.Text()[:6])
 	term.patience *= 3
 	term.kindFlags = []string{"--kind", "--kind-prefix", name, "--node-image", os.Getenv("PENTAD_KIND_NODE_IMAGE")}
+	term.kindFlags = append(term.kindFlags, "--load-archive", os.Getenv("PENTAD_KIND_IMAGES"))
 	t.Cleanup(func() {
 		for _, cmd := range []*exec.Cmd{
 			exec.Command(".bin/pentad", "dev", "delete"), exec.Command("kind", "delete", "cluster", "--name", name, "--kubeconfig", "unused"),
@@ -63,7 +67,50 @@ func otherBuild(t *testing.T) string {
 
 func TestKindTutorial(t *testing.T) {
 	term, name := kindTerminal(t)
-	term.follow(filepath.Join(docs, "tutorials", kindPage), "mine", name, "kind create cluster", createCluster())
+	steps := term.read(filepath.Join(docs, "tutorials", kindPage))
+	// upTo runs the page up to a command, and returns the time.
+	upTo := func(command string) time.Time {
+		t.Helper()
+		i := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.Command, command) })
+		if i < 0 {
+			t.Fatalf("the rest of the page lacks the command %q", command)
+		}
+		for _, s := range steps[:i] {
+			term.run(s)
+		}
+		steps = steps[i:]
+		return time.Now()
+	}
+
+	began := upTo("curl")
+	gateway, err := os.ReadFile(filepath.Join(term.dir, "data", "gateway"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	users := startShoppers(t, strings.TrimSpace(string(gateway)))
+	rolledOut := upTo("pentad recovery start leave-hangzhou")
+	left := upTo("pentad recovery failback leave-hangzhou")
+	returned := upTo("pentad dev kill")
+	restarted := upTo("pentad recovery failback leave-shanghai")
+	ended := upTo("pentad dev delete")
+
+	users.stop()
+	users.checkNoneFailed("the rollout", began, rolledOut)
+	users.checkNoneFailed("leaving hangzhou", rolledOut, left)
+	users.checkNoneFailed("returning to hangzhou", left, returned.Add(-time.Second)) // the kill ends the last requests
+	users.checkNoneFailed("returning to shanghai", restarted, ended)
+	users.checkNoneLost()
+	users.checkNoOverlap()
+
+	// The guides need the same estate, which takes minutes to start.
+	checkStoreInPods(term)
+	users.checkNoneLost()
+	term.follow(filepath.Join(docs, "guides", "run", kindPage), "mine", name, "kind create cluster", createCluster())
+
+	term.stop(os.Interrupt)
+	for _, s := range steps {
+		term.run(s)
+	}
 }
 
 func TestKindEstateResumesAfterEachInterruption(t *testing.T) {
@@ -74,6 +121,7 @@ func TestKindEstateResumesAfterEachInterruption(t *testing.T) {
 		{"loading the image ...", "true"},
 		{"joining the clusters", "kubectl --kubeconfig data/kind/hz-a-k8s -n pentad-system get deployment pentad-agent"},
 		{"deploying the sample", "kubectl get application assets"},
+		{"deploying the units", "kubectl get store orders-rz01"},
 	} {
 		term.do("make kind", at.line)
 		term.do(at.condition)
@@ -96,6 +144,14 @@ func TestKindEstateResumesAfterEachInterruption(t *testing.T) {
 	term.do("kubectl apply -f docs/examples/shop-to-shenzhen.yaml")
 	term.do("kubectl --context hz-a-k8s -n shop logs deploy/caller --tail 1", "... hangzhou -> shenzhen (green) 100%")
 	term.do("kubectl --context sz-a-k8s -n shop logs deploy/caller --tail 1", "... shenzhen -> shenzhen (green) 100%")
+	term.do(orderOf7, "order ... taken in rz01.hz-a (blue)")
+
+	// Without any volume, the units start again, although their store has moved.
+	term.do("pentad recovery start leave-hangzhou --mode Planned")
+	term.stop(os.Interrupt)
+	term.do("pentad dev delete")
+	term.do("make kind", "The estate is running.")
+	term.do(orderOf7, "order 1 ... taken in rz01.hz-a (blue)")
 
 	term.stop(os.Interrupt)
 	term.do("rm -r data && pentad dev --kind --kind-prefix "+name, "pentad: ... is left from a removed estate ...")

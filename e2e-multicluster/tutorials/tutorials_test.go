@@ -30,8 +30,8 @@ const (
 
 type step = transcript.Step
 
-// reading matches the commands that change nothing.
-var reading = regexp.MustCompile(`^(kind|kubectl|pentad)( \S+){0,4} (get|logs|list|show|explain|check|status)( |$)`)
+// reading matches the commands that may be repeated: those that change nothing, and requests to the sample.
+var reading = regexp.MustCompile(`^((kind|kubectl|pentad)( \S+){0,4} (get|logs|list|show|explain|check|status)|curl)( |$)`)
 
 // fails reports whether the page shows an error of the command.
 func fails(s step) bool {
@@ -52,6 +52,12 @@ func TestTutorials(t *testing.T) {
 
 // follow runs the commands of a page, after replacing pairs of old and new text.
 func (term *terminal) follow(page string, replacements ...string) {
+	for _, s := range term.read(page, replacements...) {
+		term.run(s)
+	}
+}
+
+func (term *terminal) read(page string, replacements ...string) []step {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		term.t.Fatal(err)
@@ -60,12 +66,7 @@ func (term *terminal) follow(page string, replacements ...string) {
 	if err != nil {
 		term.t.Fatal(err)
 	}
-	for _, s := range steps {
-		if s.Command == "pentad dev delete" {
-			term.stop(os.Interrupt)
-		}
-		term.run(s)
-	}
+	return steps
 }
 
 func TestTheCommandsThatPentadPrintsWorkWhenPasted(t *testing.T) {
@@ -124,18 +125,29 @@ func (term *terminal) run(s step) {
 	case strings.HasPrefix(s.Command, "export "):
 		term.exports += s.Command + "\n"
 	default:
-		term.until(s, reading.MatchString(s.Command), func(ctx context.Context) ([]byte, error) {
-			cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", term.exports+s.Command)
-			cmd.Dir, cmd.Stdin, cmd.WaitDelay = term.dir, strings.NewReader("yes\n"), time.Second
-			// The user's own kubeconfig stays out of reach, also if a page forgets its export.
-			cmd.Env = append(cmd.Environ(), "KUBECONFIG="+os.DevNull, "KUBECACHEDIR="+filepath.Join(term.dir, "cache"))
-			output, err := cmd.CombinedOutput()
-			if fails(s) {
-				return output, nil // pentad prints the promised line only when it fails
-			}
-			return output, err
-		})
+		term.shell(s, reading.MatchString(s.Command))
 	}
+}
+
+// await repeats a command until its output has the lines.
+func (term *terminal) await(command string, want ...string) {
+	term.t.Helper()
+	term.shell(step{Command: command, Want: want}, true)
+}
+
+func (term *terminal) shell(s step, repeat bool) {
+	term.t.Helper()
+	term.until(s, repeat, func(ctx context.Context) ([]byte, error) {
+		cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", term.exports+s.Command)
+		cmd.Dir, cmd.Stdin, cmd.WaitDelay = term.dir, strings.NewReader("yes\n"), time.Second
+		// The user's own kubeconfig stays out of reach, also if a page forgets its export.
+		cmd.Env = append(cmd.Environ(), "KUBECONFIG="+os.DevNull, "KUBECACHEDIR="+filepath.Join(term.dir, "cache"))
+		output, err := cmd.CombinedOutput()
+		if fails(s) {
+			return output, nil // pentad prints the promised line only when it fails
+		}
+		return output, err
+	})
 }
 
 // until returns the output of a step. With repeat, it tries again until the step succeeds.

@@ -17,6 +17,7 @@ func NewSampleCommand() *cobra.Command {
 			return sample.NewServer(config, log)
 		})
 	cmd.Flags().StringVar(&label, "label", "", "the `text` by which answers name their instance")
+	cmd.AddCommand(newOrdersCommand(), newInvoicesCommand())
 	return cmd
 }
 

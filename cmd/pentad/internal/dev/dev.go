@@ -30,8 +30,9 @@ If Envoy is installed, one runs in the first center, with a client that uses it.
 The default estate has the regions hangzhou (hz-a, hz-b), shanghai (sh-a, sh-b) and shenzhen (sz-a). --print-estate prints it,
 and --estate reads another one from a YAML file.
 
---kind runs three regions instead, each with a server and a kind cluster, and deploys the sample to the clusters. It needs Docker and
-kind. Ctrl-C stops the clusters, and pentad dev delete removes them.
+--kind runs three regions instead, each with a server and a kind cluster. The clusters run the sample, and an HTTP application in two
+units with PostgreSQL, gateways and a CronJob. It needs Docker and kind. Ctrl-C stops the clusters, and pentad dev delete
+removes them.
 
 --listen lets your own clusters join. It moves two ports of each server from loopback to that address: one asks for a certificate, the
 other for a join token.`,
@@ -50,6 +51,8 @@ other for a join token.`,
 				config.Kind = &kind
 			} else if cmd.Flags().Changed("kind-prefix") || kind.NodeImage != "" {
 				return process.Usagef("--kind-prefix and --node-image are for kind clusters: add --kind")
+			} else if kind.PostgresImage+kind.EnvoyImage+kind.Archive != "" {
+				return process.Usagef("--postgres-image, --envoy-image and --load-archive are for kind clusters: add --kind")
 			} else if !cmd.Flags().Changed("envoy") {
 				config.Envoy = dev.FindEnvoy()
 			}
@@ -68,6 +71,9 @@ other for a join token.`,
 	cmd.Flags().BoolVar(&withKind, "kind", false, "run a kind cluster in each of three regions")
 	cmd.Flags().StringVar(&kind.Prefix, "kind-prefix", "pentad", "the `prefix` of the kind clusters' names")
 	cmd.Flags().StringVar(&kind.NodeImage, "node-image", "", "the `name` of the image of new kind nodes (default: kind's own)")
+	cmd.Flags().StringVar(&kind.PostgresImage, "postgres-image", "", "the `name` of PostgreSQL's image (default: "+dev.DefaultPostgresImage+")")
+	cmd.Flags().StringVar(&kind.EnvoyImage, "envoy-image", "", "the `name` of Envoy's image (default: "+dev.DefaultEnvoyImage+")")
+	cmd.Flags().StringVar(&kind.Archive, "load-archive", "", "a `file` with further images for the kind clusters, which then need no registry")
 	cmd.Flags().StringVar(&config.ImageArchive, "image-archive", "", "the `file` with Pentad's image (default: an image of this program, which must be static)")
 	cmd.Flags().StringVar(&config.Listen, "listen", "", "the IP `address` at which clusters reach the servers, or kind to find it (default: loopback; with --kind, kind)")
 	cmd.MarkFlagsMutuallyExclusive("kind", "envoy")
