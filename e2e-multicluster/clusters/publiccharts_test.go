@@ -126,7 +126,8 @@ overrides: [{in: {}, target: {kind: Deployment},
 	d.memberPrints(cluster1, webhook, "^Fail,.+")
 	d.matches("denied the request", tryIngress(refusedIngress))
 	d.matches("created", tryIngress("other-team"))
-	d.memberPrints(cluster1, "-n "+name+" get jobs,serviceaccounts,roles,clusterroles -l app.kubernetes.io/component=admission-webhook -o name", "^$")
+	const hooks = " get jobs,serviceaccounts,roles,clusterroles -l app.kubernetes.io/component=admission-webhook -o name"
+	d.memberPrints(cluster1, "-n "+name+hooks, "^$")
 
 	d.deleteNow(name)
 	d.matches("created", tryIngress(refusedIngress))

@@ -55,7 +55,8 @@ var standIns = map[string]func(context.Context, kubernetes.Interface) error{
 		return thenIdle(injectCA(ctx, c, "cert-manager-webhook", anyCA(), nil), injectMutatingCA(ctx, c, "cert-manager-webhook"))
 	},
 	"metallb-system/controller": func(ctx context.Context, c kubernetes.Interface) error {
-		return thenIdle(createSecret(ctx, c, "metallb-system", "memberlist", nil), injectCA(ctx, c, "metallb-webhook-configuration", anyCA(), nil))
+		return thenIdle(createSecret(ctx, c, "metallb-system", "memberlist", nil),
+			injectCA(ctx, c, "metallb-webhook-configuration", anyCA(), nil))
 	},
 	"metrics-server/metrics-server": func(context.Context, kubernetes.Interface) error {
 		listener, _, err := listenTLS(":10250", "metrics-server")
@@ -92,7 +93,8 @@ func anyCA() []byte {
 }
 
 func createSecret(ctx context.Context, c kubernetes.Interface, namespace, name string, data map[string][]byte) error {
-	_, err := c.CoreV1().Secrets(namespace).Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: data}, metav1.CreateOptions{})
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: data}
+	_, err := c.CoreV1().Secrets(namespace).Create(ctx, secret, metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
 		return nil
 	}

@@ -177,7 +177,8 @@ func TestTheServersPodFitsOpenShiftAndTakesFurtherContainers(t *testing.T) {
 	const extra = "server.extraContainers[0].name=dns,server.extraContainers[0].image=dns,server.extraVolumes[0].name=cloud"
 	pod := objects[appsv1.StatefulSet](t, "StatefulSet", "openShift=true,"+extra)[0].Spec.Template.Spec
 
-	if security := pod.SecurityContext; security.RunAsUser != nil || security.RunAsGroup != nil || security.FSGroup != nil || !*security.RunAsNonRoot {
+	security := pod.SecurityContext
+	if security.RunAsUser != nil || security.RunAsGroup != nil || security.FSGroup != nil || !*security.RunAsNonRoot {
 		t.Errorf("got %+v, want no ids and no root", security)
 	}
 	if len(pod.Containers) != 2 || pod.Volumes[len(pod.Volumes)-1].Name != "cloud" {

@@ -197,7 +197,10 @@ func (r *rig) atCells(number int64, units []string, documents ...string) assignm
 	return a
 }
 
-var singles = []string{task("migrate", "'pre-install,pre-upgrade', pentad.dev/run: single"), migration("load, annotations: {pentad.dev/run: single}")}
+var singles = []string{
+	task("migrate", "'pre-install,pre-upgrade', pentad.dev/run: single"),
+	migration("load, annotations: {pentad.dev/run: single}"),
+}
 
 func aMovedTurnRepeatsNoJob(r *rig) {
 	r.assign(r.atCells(1, []string{"a!", "b"}, append(singles, deployment)...), `"Ready"`)
@@ -238,7 +241,8 @@ func aNewCellsHookHoldsNoScaling(r *rig) {
 // ownWebhook returns a webhook for the Ingresses of a namespace, which calls the Service web there.
 func ownWebhook(namespace string) string {
 	return fmt.Sprintf(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: %s}, webhooks: [
-{name: a.example.com, sideEffects: None, admissionReviewVersions: [v1], namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[1]s}},
+{name: a.example.com, sideEffects: None, admissionReviewVersions: [v1],
+namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[1]s}},
 rules: [{operations: [CREATE], apiGroups: [networking.k8s.io], apiVersions: [v1], resources: [ingresses]}],
 clientConfig: {service: {namespace: %[1]s, name: web}}}]}`, namespace)
 }

@@ -21,7 +21,8 @@ validations: [{expression: "!has(object.spec.securityContext.runAsUser)", reason
 {%[1]sBinding, metadata: {name: users}, spec: {policyName: users, validationActions: [Deny]}}`, version, r.name)))
 
 	r.until(func() error {
-		pod := typed[corev1.Pod](parse(r, `{metadata: {name: a}, spec: {securityContext: {runAsUser: 1}, containers: [{name: a, image: a}]}}`).Object)
+		const withUser = `{metadata: {name: a}, spec: {securityContext: {runAsUser: 1}, containers: [{name: a, image: a}]}}`
+		pod := typed[corev1.Pod](parse(r, withUser).Object)
 		if _, err := r.CoreV1().Pods(r.name).Create(r.Context(), pod, metav1.CreateOptions{DryRun: dryRunAll}); err == nil {
 			return errors.New("the policy isn't in force")
 		}

@@ -146,7 +146,8 @@ func TestTheAgentsPodTakesFurtherContainers(t *testing.T) {
 	all := decode(t, text)
 	agent := find[*appsv1.Deployment](t, all, Agent).Spec.Template.Spec
 	relay := find[*appsv1.StatefulSet](t, all, Relay).Spec.Template.Spec
-	if len(agent.Containers) != 2 || agent.Containers[1].Args[0] != "{{ a }}" || agent.Volumes[len(agent.Volumes)-1].Name != "cloud" || len(relay.Containers) != 1 {
+	if len(agent.Containers) != 2 || agent.Containers[1].Args[0] != "{{ a }}" ||
+		agent.Volumes[len(agent.Volumes)-1].Name != "cloud" || len(relay.Containers) != 1 {
 		t.Errorf("want the container and its volume only for the agent, got:\n%+v\n%+v", agent, relay)
 	}
 }

@@ -30,7 +30,8 @@ func NewCommand() *cobra.Command {
 		Long:    `An Application is an object of the API, which "pentad pack" writes. See docs/guides/applications/declare.md.`,
 		Args:    cli.ExactArgs(),
 	}
-	cmd.AddCommand(newListCommand(), newShowCommand(), newPodsCommand(), newDiffCommand(), newRightsCommand(), newWaitCommand(), newDeleteCommand(),
+	cmd.AddCommand(newListCommand(), newShowCommand(), newPodsCommand(), newDiffCommand(), newRightsCommand(),
+		newWaitCommand(), newDeleteCommand(),
 		newDecisionCommand(v1alpha1.ApplicationApprove, "Begin the step that waits for an approval"),
 		newDecisionCommand(v1alpha1.ApplicationPause, "Stop a rollout where it is"),
 		newDecisionCommand(v1alpha1.ApplicationResume, "Continue a paused rollout"),

@@ -144,7 +144,8 @@ var vowelY = regexp.MustCompile(`[aeou]y$`)
 // resourceOf returns the resource of a kind. Only a CRD knows the plural for sure.
 func (g *grants) resourceOf(kind schema.GroupVersionKind, objects []*unstructured.Unstructured) schema.GroupResource {
 	for _, o := range objects {
-		if o.GetKind() == "CustomResourceDefinition" && textAt(o, "spec", "group") == kind.Group && textAt(o, "spec", "names", "kind") == kind.Kind {
+		defines := textAt(o, "spec", "group") == kind.Group && textAt(o, "spec", "names", "kind") == kind.Kind
+		if o.GetKind() == "CustomResourceDefinition" && defines {
 			return schema.GroupResource{Group: kind.Group, Resource: textAt(o, "spec", "names", "plural")}
 		}
 	}
@@ -154,7 +155,8 @@ func (g *grants) resourceOf(kind schema.GroupVersionKind, objects []*unstructure
 		plural.Resource = singular.Resource + "s"
 	}
 	if manifest.IsCustom(kind.Group) {
-		g.notes = append(g.notes, fmt.Sprintf("the CRD of %s isn't in the release, so its resource is taken to be %s", kind.Kind, plural.GroupResource()))
+		g.notes = append(g.notes, fmt.Sprintf("the CRD of %s isn't in the release, so its resource is taken to be %s",
+			kind.Kind, plural.GroupResource()))
 	}
 	return plural.GroupResource()
 }
@@ -186,7 +188,8 @@ func (g *grants) addObject(o *unstructured.Unstructured, r schema.GroupResource)
 // addPods allows pulling an object's images, and checking what its pods and claims refer to.
 func (g *grants) addPods(o *unstructured.Unstructured) {
 	namespace := cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
-	claims := o.GetKind() == "PersistentVolumeClaim" || hasField(o.Object["spec"], "volumeClaimTemplates") && o.GetKind() != "CustomResourceDefinition"
+	claims := o.GetKind() == "PersistentVolumeClaim" ||
+		hasField(o.Object["spec"], "volumeClaimTemplates") && o.GetKind() != "CustomResourceDefinition"
 	if o.GetKind() == "ServiceAccount" && hasField(o.Object, "imagePullSecrets") {
 		g.allow(namespace, core("secrets"), "", "create")
 	}
@@ -202,7 +205,8 @@ func (g *grants) addPods(o *unstructured.Unstructured) {
 		claims = claims || hasField(pod, "persistentVolumeClaim", "ephemeral")
 
 		if hasField(pod, "privileged", "hostPath", "hostNetwork", "hostPID", "hostIPC") {
-			g.notes = append(g.notes, fmt.Sprintf("%s has access to its node, so Pod Security must allow privileged pods in %s", manifest.ID(o), namespace))
+			g.notes = append(g.notes, fmt.Sprintf("%s has access to its node, so Pod Security must allow privileged pods in %s",
+				manifest.ID(o), namespace))
 		}
 	}
 

@@ -42,7 +42,8 @@ covers only the files. The output replaces the application's earlier rights, so 
 			return printRights(cmd, all, namespaces)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "a `file` or directory with Applications, or - for standard input; may be repeated")
+	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil,
+		"a `file` or directory with Applications, or - for standard input; may be repeated")
 	cmd.Flags().BoolVar(&namespaces, "create-namespaces", false, "also print the Namespaces, for a cluster that doesn't have them yet")
 	return cmd
 }
@@ -169,7 +170,8 @@ func printRights(cmd *cobra.Command, all []releases, withNamespaces bool) error 
 		pack.Warnings(cmd)("%s", warning)
 	}
 	if slices.Sort(namespaces); !withNamespaces && len(namespaces) > 0 {
-		plain.Line(cmd.ErrOrStderr(), "These namespaces must exist, or add --create-namespaces: %s", strings.Join(slices.Compact(namespaces), ", "))
+		plain.Line(cmd.ErrOrStderr(), "These namespaces must exist, or add --create-namespaces: %s",
+			strings.Join(slices.Compact(namespaces), ", "))
 	}
 	_, err := out.WriteTo(cmd.OutOrStdout())
 	return err

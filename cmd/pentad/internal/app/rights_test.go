@@ -75,7 +75,8 @@ func TestRightsAreThoseThatTheReleaseNeeds(t *testing.T) {
 		},
 		"an override in another file": {
 			`resources: [{` + rbac + `Role, metadata: {name: a}}]}}` + "\n---\n" + strings.TrimSuffix(applicationWith(
-				`overrides: [{in: {}, target: {kind: Role}, patch: [{op: add, path: /rules, value: [{apiGroups: ["*"], resources: ["*"], verbs: ["*"]}]}]}]`), "}}\n"),
+				`overrides: [{in: {}, target: {kind: Role},
+				patch: [{op: add, path: /rules, value: [{apiGroups: ["*"], resources: ["*"], verbs: ["*"]}]}]}]`), "}}\n"),
 			"default: [roles] [] create delete get list patch watch\ndefault: [*] [] *\n",
 			"the rights allow everything",
 		},

@@ -28,8 +28,10 @@ func NewCommand() *cobra.Command {
 		Long: `Read Kubernetes objects as YAML or JSON, from standard input or files, and print an Application that has only spec.resources. Apply it
 with a field manager of its own, so that placement and rollout can come from another file.
 
-The command calls no cluster. It warns about what Pentad doesn't honor, such as tests. If the input is wrong or empty, it prints no Application.`,
-		Example: `  helm template orders ./chart -n shop --include-crds | pentad pack orders -n shop --hooks --secrets-to secrets.yaml >orders.yaml
+The command calls no cluster. It warns about what Pentad doesn't honor, such as tests. If the input is wrong or empty, it prints
+no Application.`,
+		Example: `  helm template orders ./chart -n shop --include-crds |
+    pentad pack orders -n shop --hooks --secrets-to secrets.yaml >orders.yaml
   pentad pack orders -f manifests --pin | kubectl apply --server-side --field-manager=pack -f -`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -42,8 +44,10 @@ The command calls no cluster. It warns about what Pentad doesn't honor, such as 
 	all.StringVarP(&f.namespace, "namespace", "n", "", "the `namespace` of objects that have none (default: default)")
 	all.BoolVar(&f.pin, "pin", false, "add the digest to each image, with the credentials of docker login")
 	all.BoolVar(&f.existingSecrets, "existing-secrets", false, "drop the values of Secrets, which must then exist in each cluster")
-	all.StringVar(&f.secretsTo, "secrets-to", "", "write the Secrets to this `file`, to apply in each cluster; values that it has already are kept")
-	all.BoolVar(&f.hooks, "hooks", false, "run the install, upgrade and sync hooks of Helm and Argo CD in their order, once for each release in each cluster")
+	all.StringVar(&f.secretsTo, "secrets-to", "",
+		"write the Secrets to this `file`, to apply in each cluster; values that it has already are kept")
+	all.BoolVar(&f.hooks, "hooks", false,
+		"run the install, upgrade and sync hooks of Helm and Argo CD in their order, once for each release in each cluster")
 	all.BoolVar(&f.keepHooks, "keep-hooks", false, "keep install, upgrade and sync hooks as ordinary objects")
 	return cmd
 }

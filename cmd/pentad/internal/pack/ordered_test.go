@@ -12,7 +12,8 @@ func annotatedJob(annotations string) string {
 
 func TestHooksGetPentadsAnnotations(t *testing.T) {
 	for given, want := range map[string]string{
-		"helm.sh/hook: 'pre-upgrade, pre-install', helm.sh/hook-weight: '-5', helm.sh/hook-delete-policy: 'before-hook-creation,hook-succeeded'": "" +
+		"helm.sh/hook: 'pre-upgrade, pre-install', helm.sh/hook-weight: '-5', " +
+			"helm.sh/hook-delete-policy: 'before-hook-creation,hook-succeeded'": "" +
 			"pentad.dev/hook: 'pre-install,pre-upgrade', pentad.dev/hook-weight: '-5', pentad.dev/hook-delete: succeeded",
 		"argocd.argoproj.io/hook: PostSync, argocd.argoproj.io/sync-wave: '2', argocd.argoproj.io/hook-delete-policy: HookFailed": "" +
 			"pentad.dev/hook: post-ready, pentad.dev/hook-weight: '2', pentad.dev/hook-delete: failed",
@@ -31,11 +32,12 @@ func TestHooksGetPentadsAnnotations(t *testing.T) {
 }
 
 func TestWrongHooksAreRefused(t *testing.T) {
+	asDeployment := strings.NewReplacer("batch", "apps", "Job", "Deployment")
 	for want, input := range map[string]string{
 		`helm.sh/hook-weight is "first"`:  annotatedJob("helm.sh/hook: pre-install, helm.sh/hook-weight: first"),
 		`pentad.dev/hook has "pre-start"`: annotatedJob("pentad.dev/hook: pre-start"),
 		"has no effect without":           annotatedJob("pentad.dev/hook-weight: '1'"),
-		"with replicas can't be a hook":   strings.NewReplacer("batch", "apps", "Job", "Deployment").Replace(annotatedJob("helm.sh/hook: pre-install")),
+		"with replicas can't be a hook":   asDeployment.Replace(annotatedJob("helm.sh/hook: pre-install")),
 	} {
 		if out, _, err := run(input, "--hooks"); out != "" || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)

@@ -95,7 +95,7 @@ func openSecrets(path string, stdout io.Writer) (*secretsFile, error) {
 	}
 
 	// A parser's message could quote a value.
-	foreign := process.Usagef("--secrets-to: %s can't be read as a file of Secrets with namespaces, so it stays as it is: name another file", path)
+	foreign := process.Usagef("--secrets-to: %s can't be read as a file of Secrets with namespaces: name another file", path)
 	documents, err := Read(nil, []string{path})
 	if err != nil {
 		return nil, foreign
@@ -228,7 +228,9 @@ func caBundles(value any) (found [][]byte) {
 // trusts reports whether a bundle has a certificate of a chain, or its issuer. Both are PEM.
 func trusts(bundle, chain []byte) bool {
 	return slices.ContainsFunc(certificates(chain), func(c *x509.Certificate) bool {
-		return slices.ContainsFunc(certificates(bundle), func(ca *x509.Certificate) bool { return c.Equal(ca) || c.CheckSignatureFrom(ca) == nil })
+		return slices.ContainsFunc(certificates(bundle), func(ca *x509.Certificate) bool {
+			return c.Equal(ca) || c.CheckSignatureFrom(ca) == nil
+		})
 	})
 }
 

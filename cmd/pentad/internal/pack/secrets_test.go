@@ -24,7 +24,8 @@ func TestSecretsGoToTheFileAndOnlyTheirNamesToTheApplication(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secrets.yaml")
 	said := packs(t, secretYAML, "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}}", "-n", "shop", "--secrets-to", file)
 
-	want := "apiVersion: v1\ndata:\n  a: aHVudGVyMg==\nkind: Secret\nmetadata:\n  annotations:\n    copy: hunter2\n  name: key\n  namespace: shop\n"
+	want := "apiVersion: v1\ndata:\n  a: aHVudGVyMg==\nkind: Secret\n" +
+		"metadata:\n  annotations:\n    copy: hunter2\n  name: key\n  namespace: shop\n"
 	if got := contentOf(file); got != want || strings.Contains(said, "hunter2") {
 		t.Errorf("got the messages %q and\n%swant\n%s", said, got, want)
 	}
@@ -99,7 +100,8 @@ func TestARefusalLeavesTheFileOfSecretsAsItWas(t *testing.T) {
 		}
 
 		out, said, err := run(c.input, "--secrets-to", file)
-		if got := fmt.Sprint(err); out != "" || !strings.Contains(got, want) || strings.Contains(got+said, "hunter2") || contentOf(file) != c.earlier {
+		got := fmt.Sprint(err)
+		if out != "" || !strings.Contains(got, want) || strings.Contains(got+said, "hunter2") || contentOf(file) != c.earlier {
 			t.Errorf("got %s and %d bytes, want %s", got, len(out), want)
 		}
 	}
