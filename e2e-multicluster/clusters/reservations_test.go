@@ -51,5 +51,5 @@ func TestMovesWithAnAutoscalerOfTheCluster(t *testing.T) {
 	d.switchOver("lost", "--from-region hangzhou --mode Disaster")
 	d.inPhase("switchover/lost", "Done")
 	d.reaches("orders", "4/4")
-	d.prints("switchover explain lost", `Deployment.apps/default/orders +1 +4 +4 +ready`)
+	d.memberPrints("sh-a", minimum, "min=4")
 }
