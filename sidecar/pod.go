@@ -118,7 +118,12 @@ func readPod(text string) (*inPod, error) {
 		return nil, process.Usagef("--settings: %w", err)
 	}
 
-	p := &inPod{Settings: settings, name: os.Getenv(podconfig.EnvName), namespace: os.Getenv(podconfig.EnvNamespace), ip: os.Getenv(podconfig.EnvIP)}
+	p := &inPod{
+		Settings:  settings,
+		name:      os.Getenv(podconfig.EnvName),
+		namespace: os.Getenv(podconfig.EnvNamespace),
+		ip:        os.Getenv(podconfig.EnvIP),
+	}
 	if _, err := netip.ParseAddr(p.ip); err != nil || p.name == "" || p.namespace == "" {
 		return nil, process.Usagef("%s, %s and %s must describe the pod: this command is only for pods that Pentad has injected",
 			podconfig.EnvName, podconfig.EnvNamespace, podconfig.EnvIP)

@@ -63,7 +63,8 @@ func shopCommand() string {
 	return "/" + filepath.Base(program)
 }
 
-// injectedServer returns a Deployment and its Service. An injected server exits at once on SIGTERM, and reads its store in an init container.
+// injectedServer returns a Deployment and its Service. An injected server exits at once on SIGTERM, and reads its store
+// in an init container.
 func injectedServer(name, annotations string) string {
 	env, before := "", ""
 	if annotations != "" {
@@ -218,7 +219,8 @@ func fetch(ctx context.Context, url string) (status int, body string, err error)
 func (d injecting) writer(service string) (failed func() (fresh, kept int)) {
 	name := service + "-writer"
 	d.member(injectedIn, fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {name: %s}, spec: {containers: [{name: main, `+
-		`args: [write, "http://%s/"], readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}, %s}]}}`, name, service, restricted), "apply -f -")
+		`args: [write, "http://%s/"], readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}, %s}]}}`,
+		name, service, restricted), "apply -f -")
 	d.must(d.cluster(injectedIn).WaitPod(d.within(), "default", name))
 	url := "http://" + net.JoinHostPort(d.kubectlHere("get pod "+name+" -o jsonpath={.status.podIP}"), httpPort)
 
@@ -356,7 +358,8 @@ func (d injecting) callThroughEnvoy() {
 	d.kubectlHere("delete deployment carts-rz01 --wait=false")
 }
 
-// measureStarts reports the median time from the creation of a pod until it is Ready: without the sidecar, with it, and with the wrapper too.
+// measureStarts reports the median time from the creation of a pod until it is Ready: without the sidecar, with it, and with
+// the wrapper too.
 func (d injecting) measureStarts(rounds int, report func(seconds float64, unit string)) {
 	sorts := []struct{ name, annotations string }{
 		{"bare", ""}, {"injected", injectedByDefault}, {"wrapped", injectedByDefault + ", pentad.dev/run: active"},

@@ -177,7 +177,7 @@ func TestAmbiguityAndConflictsAreRefusedWithARemedy(t *testing.T) {
 		{annotated(single, "pentad.dev/envoy: access"), "pass requests to each other without Envoy"},
 		{annotated(input("jobs"), "pentad.dev/envoy: access"), "no Service leads to the pods"},
 		{with(input("jobs"), "      template:\n", "      parallelism: 2\n      template:\n"), "remove parallelism"},
-		{with(service, "      - {name: migrate", strings.Repeat("      - {name: a}\n", inject.MaxContainers)+"      - {name: migrate"), "at most 64"},
+		{with(service, "initContainers:\n", "initContainers:\n"+strings.Repeat("      - {name: a}\n", inject.MaxContainers)), "at most 64"},
 		{with(service, "ports: [{name: http, containerPort", "ports: ["+strings.Repeat("{}, ", inject.MaxPorts)+"{containerPort"), "at most 100"},
 	} {
 		_, err := render(c.text, siteWith("rz01", "rz02"))

@@ -101,7 +101,8 @@ func annotation(w Workload, key, otherwise string) (found string, _ error) {
 		switch text, _ := value.(string); {
 		case value == nil:
 		case text == "" || len(text) > maxAnnotation:
-			return "", fmt.Errorf("the annotation %s is %.64q, but must be a text of 1 to %d bytes, in quotes", key, fmt.Sprint(value), maxAnnotation)
+			return "", fmt.Errorf("the annotation %s is %.64q, but must be a text of 1 to %d bytes, in quotes",
+				key, fmt.Sprint(value), maxAnnotation)
 		case found != "" && found != text:
 			return "", fmt.Errorf("the annotation %s differs between the object and its pod template; remove one of them", key)
 		default:
@@ -127,8 +128,8 @@ func checkImage(image, key, field string) error {
 
 // storesAt gives ports to stores by their order, because their names differ between units. A store without a port follows the one before.
 func storesAt(list string, names []string) (stores []podconfig.Store, _ error) {
-	wrong := fmt.Errorf(`the annotation %s is %q, but must have a different port from 1024 to 65535 for each store, as in "5432" or "5432,6379"`,
-		StorePort, list)
+	wrong := fmt.Errorf(`the annotation %s is %q, but must have a different port from 1024 to 65535 for each store, `+
+		`as in "5432" or "5432,6379"`, StorePort, list)
 
 	var ports []int32
 	for text := range strings.SplitSeq(list, ",") {

@@ -210,7 +210,8 @@ func (p *plan) checkPorts() error {
 
 	for _, store := range p.stores {
 		if user := taken[store.Port]; user != "" {
-			return fmt.Errorf("store %s would get the port %d, which %s needs; choose another in the annotation %s", store.Name, store.Port, user, StorePort)
+			return fmt.Errorf("store %s would get the port %d, which %s needs; choose another in the annotation %s",
+				store.Name, store.Port, user, StorePort)
 		}
 		taken[store.Port] = "store " + store.Name + " (see the annotation " + StorePort + ")"
 	}

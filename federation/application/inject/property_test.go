@@ -156,7 +156,10 @@ func checkProbes(t *testing.T, pod corev1.PodSpec, wrapped bool) {
 	}
 
 	for _, p := range probes {
-		if p != nil && (p.HTTPGet != nil && resolve(pod, p.HTTPGet.Port) != 8080 || p.TCPSocket != nil && resolve(pod, p.TCPSocket.Port) != 8080) {
+		if p == nil {
+			continue
+		}
+		if p.HTTPGet != nil && resolve(pod, p.HTTPGet.Port) != 8080 || p.TCPSocket != nil && resolve(pod, p.TCPSocket.Port) != 8080 {
 			t.Errorf("the probe %+v doesn't go to the application", p)
 		}
 	}

@@ -213,7 +213,9 @@ func ownMounts() []corev1.VolumeMount {
 // envoyContainer runs as the application's user, because Envoy's usual image names root.
 func (p *plan) envoyContainer() map[string]any {
 	c := nativeSidecar(envoyName, p.envoyImage)
-	c.Command = []string{"envoy", "--config-path", podconfig.EnvoyBootstrap, "--disable-hot-restart", "--concurrency", "2", "--log-level", "warn"}
+	c.Command = []string{
+		"envoy", "--config-path", podconfig.EnvoyBootstrap, "--disable-hot-restart", "--concurrency", "2", "--log-level", "warn",
+	}
 	c.VolumeMounts = []corev1.VolumeMount{{Name: envoyVolume, MountPath: podconfig.DirEnvoy, ReadOnly: true}}
 	c.StartupProbe = everySecond(podconfig.PortSidecar, podconfig.PathEnvoy, 600)
 

@@ -142,7 +142,8 @@ func Parse(text string) (s Settings, err error) {
 	case err != nil:
 		return s, err
 	case len(unknown) > 0:
-		return s, fmt.Errorf("%w: the sidecar's image is older than the Pentad that has injected it, so name a newer one", errors.Join(unknown...))
+		return s, fmt.Errorf("%w: the sidecar's image is older than the Pentad that has injected it, so name a newer one",
+			errors.Join(unknown...))
 	case s.Cluster == "" || s.Cell == "" || s.Service == "":
 		return s, errors.New("cluster, cell and service are required")
 	}

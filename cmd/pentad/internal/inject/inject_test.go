@@ -94,7 +94,8 @@ func TestEachCellGetsItsWorkloadsAndAllElsePassesThrough(t *testing.T) {
 	}
 	clitest.Demand(t, out, "targetPort: http", "PENTAD_STORE_DB2", "audience: pentad/k8s")
 
-	fromWindows, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(others+orders+invoices, "\n", "\r\n"))
+	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	fromWindows, _ := encoder.String(strings.ReplaceAll(others+orders+invoices, "\n", "\r\n"))
 	if again, _, err := run(fromWindows, offline); again != out {
 		t.Errorf("UTF-16 with CRLF gives %v and\n%s", err, again)
 	}
@@ -148,7 +149,7 @@ func TestWhatMaySurpriseGetsAWarning(t *testing.T) {
 
 func TestCellsAndImagesComeFromTheEstate(t *testing.T) {
 	unitization := func(name, unit, center string) string {
-		return fmt.Sprintf(`{"metadata": {"name": %q}, "spec": {"units": [{"name": %q, "store": "db", "cells": [{"center": %q, "standby": true}]}]}}`,
+		return fmt.Sprintf(`{"metadata": {"name": %q}, "spec": {"units": [{"name": %q, "store": "db", "cells": [{"center": %q}]}]}}`,
 			name, unit, center)
 	}
 	items := map[string]string{

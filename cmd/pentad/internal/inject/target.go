@@ -144,7 +144,7 @@ func (f *flags) targetIn(estate v1alpha1.Lookup) (to target, _ error) {
 		}
 	}
 	if len(cells) == 0 {
-		return to, process.Usagef("no cell is in the Kubernetes cluster %s: correct --cluster or --unitization, or give a unit a cell there", f.cluster)
+		return to, process.Usagef("no cell is in the Kubernetes cluster %s: correct --cluster or --unitization", f.cluster)
 	}
 	if first, last := cells[0].Unitization, cells[len(cells)-1].Unitization; first != last {
 		return to, process.Usagef("cluster %s has cells of the Unitizations %s and %s: choose one with --unitization", f.cluster, first, last)
