@@ -25,31 +25,31 @@ func queryStore() error {
 	return err
 }
 
+func writeOnce(client *http.Client, url string) error {
+	request, _ := http.NewRequest(http.MethodPost, url, nil)
+	request.Header.Set("X-Pentad-Shard", "0")
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+
+	text, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", response.Status, text)
+	}
+	return err
+}
+
 // writeTo sends writes to a URL all the time: some with a new connection each, and some over one that stays open. It serves how many it
 // has sent, and how many of each sort have failed.
 func writeTo(url string) error {
 	var sent, fresh, kept atomic.Int64
-	send := func(client *http.Client) error {
-		request, _ := http.NewRequest(http.MethodPost, url, nil)
-		request.Header.Set("X-Pentad-Shard", "0")
-		response, err := client.Do(request)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-
-		text, err := io.ReadAll(response.Body)
-		if response.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: %s", response.Status, text)
-		}
-		return err
-	}
-
 	for _, failed := range []*atomic.Int64{&fresh, &kept} {
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: failed == &fresh}, Timeout: time.Minute}
 		go func() {
 			for range time.Tick(100 * time.Millisecond) {
-				if err := send(client); err != nil {
+				if err := writeOnce(client, url); err != nil {
 					log.Printf("kept connection %t: %v", failed == &kept, err)
 					failed.Add(1)
 				}

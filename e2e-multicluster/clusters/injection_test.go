@@ -49,7 +49,7 @@ spec:
   key: {header: x-user-id, function: Modulo}
   guard: true
   hold: {timeout: 1m0s}
-  services: [{name: orders.default}, {name: ledger.default}, {name: carts.default, reads: [GET /read]}]
+  services: [{name: orders.default}, {name: ledger.default}, {name: carts.default}]
   units: [{name: rz01, store: orders-rz01, shards: [{from: 0, to: 1}], cells: [{center: sidecars}]}]
 `
 
@@ -346,14 +346,12 @@ func (d injecting) callThroughEnvoy() {
 	pod := d.settles("carts-rz01", "carts")
 
 	d.must(kube.Until(d.within(), func() error {
-		_, text, err := fetch(d.Context(), "http://"+net.JoinHostPort(pod.Status.PodIP, httpPort)+"/call?url=http://carts.default/read")
-		if !strings.HasSuffix(text, pod.Name) {
-			return errors.Join(err, errors.New(text))
-		}
-		return nil
+		_, err := d.kubectl(d.cluster(injectedIn).Kubeconfig(), "",
+			"exec", pod.Name, "-c", "main", "--", shopCommand(), "write-once", "http://carts.default/")
+		return err
 	}))
-	if status, text, _ := fetch(d.Context(), "http://"+net.JoinHostPort(pod.Status.PodIP, "15500")+"/read"); status == http.StatusOK {
-		d.Errorf("a caller without a certificate has got %s", text)
+	if status, text, _ := fetch(d.Context(), "http://"+net.JoinHostPort(pod.Status.PodIP, "15500")); status != http.StatusForbidden {
+		d.Errorf("a caller without a certificate has got %d %s", status, text)
 	}
 	d.kubectlHere("delete deployment carts-rz01 --wait=false")
 }

@@ -61,6 +61,10 @@ func runsInPod() bool {
 		if err := queryStore(); err != nil {
 			log.Fatal(err)
 		}
+	case "write-once":
+		if err := writeOnce(http.DefaultClient, os.Args[2]); err != nil {
+			log.Fatal(err)
+		}
 	case "write":
 		log.Fatal(writeTo(os.Args[2]))
 	case "greet":
