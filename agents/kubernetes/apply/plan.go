@@ -47,7 +47,7 @@ func (p *pass) plan(v v1alpha1.Variant, as role) []*object {
 	}
 	var objects []*object
 	scalers, seen := manifest.Autoscalers(r.objects), map[string]bool{}
-	for _, declared := range r.objects {
+	for _, declared := range r.tried(as) {
 		o := &object{id: manifest.ID(declared), role: as, declared: declared}
 		o.paths, _ = r.content.Kind(declared)
 		o.err = p.locate(o)

@@ -23,6 +23,17 @@ func placedID(object *unstructured.Unstructured) string {
 	return object.GroupVersionKind().GroupKind().String() + "/" + cmp.Or(object.GetNamespace(), metav1.NamespaceDefault) + "/" + object.GetName()
 }
 
+// tried returns the objects to plan. A dry run includes those that come with the turn, because a refusal would then hold up the scaling of a move.
+func (r *release) tried(as role) []*unstructured.Unstructured {
+	objects := slices.Clip(r.objects)
+	for _, off := range r.offTurn {
+		if as == roleNext && slices.Contains([]string{"CronJob", "DaemonSet"}, off.Object.GetKind()) {
+			objects = append(objects, off.Object)
+		}
+	}
+	return objects
+}
+
 // isOffTurn reports whether the order has a workload that must not run here now.
 func (p *pass) isOffTurn(o *object) bool {
 	r := p.running()

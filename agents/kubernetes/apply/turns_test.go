@@ -40,6 +40,8 @@ func TestAClusterGivesUpItsTurnOnlyWhenItsWorkloadsHaveEnded(t *testing.T) {
 	broken := with(with(unpullable, "metadata: {name: web", "metadata: {name: broken"), "app: web", "app: broken")
 	job, pods := with(nightly, "name: nightly", "name: nightly-a"), with(deployment, "metadata: {name: web", "metadata: {name: web-a")
 
+	r.assign(assignment{Next: r.inCell(false, with(nightly, "0 3 29 2 *", "at night")).Run}, `"Refused"`, "spec.schedule")
+
 	r.assign(r.inCell(true, consumer, nightly), `"Ready"`, `"Deployment.apps/turns/web-a","wanted":1,"ready":1`)
 	r.awaitHolds("[a]")
 	r.patch(job, `metadata: {finalizers: [example.com/slow]}`)

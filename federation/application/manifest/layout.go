@@ -1,6 +1,9 @@
 package manifest
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -20,7 +23,12 @@ type Layout struct {
 	Unconfined []string
 	// Callees has the workloads that a cluster needs as soon as it runs any other.
 	Callees []Callee
+	// Accounts has the ServiceAccounts of injected pods, except where an override chooses another one.
+	Accounts []Account
 }
+
+// Account is a ServiceAccount.
+type Account struct{ Namespace, Name string }
 
 // Layout describes the objects that Render returns for the empty variant.
 func (c Content) Layout(objects []*unstructured.Unstructured) (l Layout) {
@@ -41,6 +49,9 @@ func (c Content) Layout(objects []*unstructured.Unstructured) (l Layout) {
 		if copied[placedID(object)] {
 			l.PerCell = append(l.PerCell, id)
 		}
+		if Injected(object) {
+			l.Accounts = append(l.Accounts, c.accountsOf(object)...)
+		}
 
 		switch run {
 		case RunEverywhere:
@@ -55,6 +66,22 @@ func (c Content) Layout(objects []*unstructured.Unstructured) (l Layout) {
 		}
 	}
 	return l
+}
+
+func (c Content) accountsOf(object *unstructured.Unstructured) (accounts []Account) {
+	const field = "serviceAccountName"
+	for _, o := range c.Overrides {
+		if patch, _ := json.Marshal(o.Patch); Matches(o.Target, ID(object)) && bytes.Contains(patch, []byte(field)) {
+			return nil
+		}
+	}
+
+	for _, pod := range PodSpecs(object) {
+		name, _ := pod[field].(string)
+		deprecated, _ := pod["serviceAccount"].(string)
+		accounts = append(accounts, Account{cmp.Or(object.GetNamespace(), "default"), cmp.Or(name, deprecated, "default")})
+	}
+	return accounts
 }
 
 // OwnsClaims reports whether an object would get new, empty volumes under another name.

@@ -157,3 +157,27 @@ func TestAnOverrideForAUnitReachesOnlyItsCell(t *testing.T) {
 		t.Errorf("got %+v, want the first override only in u1", cells)
 	}
 }
+
+func TestAClusterMustGrantTheCellsOfInjectedPods(t *testing.T) {
+	m := newWorld(t, "ab").run(1, standby("0"))
+	m.units("a/b")
+	in := m.input()
+	in.Layout.Accounts = []manifest.Account{{Namespace: "shop", Name: "orders"}}
+
+	for _, c := range []struct {
+		entry v1alpha1.ClusterWorkload
+		want  bool
+	}{
+		{v1alpha1.ClusterWorkload{Namespace: "shop", ServiceAccount: "orders", Unitizations: []string{"users"}}, true},
+		{v1alpha1.ClusterWorkload{Namespace: "shop", ServiceAccount: "orders", Names: []string{"cell/u0.b"}}, true},
+		{v1alpha1.ClusterWorkload{Namespace: "shop", ServiceAccount: "orders", Unitizations: []string{"other"}}, false},
+		{v1alpha1.ClusterWorkload{Namespace: "shop", ServiceAccount: "default", Unitizations: []string{"users"}}, false},
+	} {
+		for cluster := range m.Clusters() {
+			cluster.Spec.Workloads = []v1alpha1.ClusterWorkload{c.entry}
+		}
+		if got := Ungranted(in, "b"); (got == "") != c.want || !c.want && !strings.Contains(got, "of Cluster b") {
+			t.Errorf("%+v: got %q", c.entry, got)
+		}
+	}
+}

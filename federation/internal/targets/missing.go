@@ -1,6 +1,7 @@
 package targets
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,9 +28,10 @@ func missingIn(app *v1alpha1.Application, report application.Report) string {
 	return found.String()
 }
 
-// noteMissing records what a target cluster has last reported as missing.
-func (w *Workloads) noteMissing(app *v1alpha1.Application, need placement.Need, report application.Report) {
-	if text := missingIn(app, report); text != "" {
+// noteMissing records what a target cluster has last reported as missing, or a right that its pods lack.
+func (w *Workloads) noteMissing(in placement.Input, need placement.Need, report application.Report) {
+	app := in.Application
+	if text := cmp.Or(missingIn(app, report), placement.Ungranted(in, need.Cluster)); text != "" {
 		w.missing = append(w.missing, missing{
 			application: app.Name,
 			cells:       need.Cells,

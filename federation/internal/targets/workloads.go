@@ -58,7 +58,7 @@ func (w *Watcher) Workloads(plan []v1alpha1.PlannedMove) Workloads {
 				return r.Ready != nil && *r.Ready < r.Needed && (app.Spec.Division != nil || need.Reserved[r.Workload] > 0)
 			})
 			all.Rows = append(all.Rows, rows...)
-			all.noteMissing(app, need, reports[need.Cluster])
+			all.noteMissing(in, need, reports[need.Cluster])
 			for _, cell := range need.Cells {
 				for _, service := range services {
 					all.growing[Target{cell, service}] = all.growing[Target{cell, service}] || grows

@@ -162,7 +162,8 @@ func newSwitchoverApproveCommand() *cobra.Command {
 it approves the plan with that hash, and fails if the plan has changed.
 
 The servers refuse the approval while a check of a store with keepers is red (docs/guides/connect/stores/precheck.md). Except in a
-Disaster, they also refuse it while a target cell has no ready instance (docs/guides/run/switchover.md).`,
+Disaster, they also refuse it while a target cell has no ready instance, or lacks an object that its pods need
+(docs/guides/run/switchover.md).`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: cli.Call(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			planned, err := c.Switchovers().Get(cmd.Context(), args[0], metav1.GetOptions{})
@@ -220,7 +221,7 @@ func askApproval(cmd *cobra.Command, s *v1alpha1.Switchover, checks *client.Expl
 			plain.Few(red, shownRed))
 	}
 	if hasRedTarget(s, checks) && !ignorePrecheck {
-		return "", process.Usagef("not approved: cell %s has no ready instance of service %s: start some, or use --ignore-precheck",
+		return "", process.Usagef("not approved: the precheck of cell %s is red for service %s: correct what it found, or use --ignore-precheck",
 			checks.Targets[0].Cell, checks.Targets[0].Service)
 	}
 	return s.Status.PlanHash, cli.Confirm(cmd, fmt.Sprintf("Begin %s (%s)?", s.Name, s.Spec.Mode))

@@ -30,7 +30,7 @@ func TestACronJobIsConfinedByTheFirstReleaseAfterTheUpgrade(t *testing.T) {
 		l := newLeader(t)
 		l.create("users", &v1alpha1.Unitization{Spec: v1alpha1.UnitizationSpec{
 			Shards: 1, Guard: true,
-			Units:  []v1alpha1.Unit{{Name: "rz", Shards: []v1alpha1.ShardRange{{}}, Cells: []v1alpha1.Cell{{Center: "c"}}}},
+			Units: []v1alpha1.Unit{{Name: "rz", Shards: []v1alpha1.ShardRange{{}}, Cells: []v1alpha1.Cell{{Center: "c"}}}},
 		}})
 		l.edit(func(spec *v1alpha1.ApplicationSpec) {
 			spec.Placement.Unitization = "users"

@@ -2,6 +2,7 @@ package application
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -61,11 +62,10 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 		return world, placement.Plan{}
 	}
 	plan := releases.plan(v1alpha1.ReleaseRef{Digest: world.Digest})
-	world.Switchover, world.Problem = plan.Switchover, plan.Problem
-	if jobs := releases.layout(v1alpha1.ReleaseRef{Digest: world.Digest}).Unconfined; len(jobs) > 0 && len(plan.Scales) > 1 &&
-		o.Spec.Placement.HasUnits() && world.Level >= v1alpha1.CellsLevel {
-		world.Warning = fmt.Sprintf("warning: %s runs in every cluster, also in standby cells. The next release runs it in one cluster of each unit, "+
-			"unless it has the annotation %s: %s", jobs[0], manifest.RunIn, manifest.RunEverywhere)
+	declared := placement.Input{Lookup: lookup, Application: o, Layout: releases.layout(v1alpha1.ReleaseRef{Digest: world.Digest})}
+	world.Switchover, world.Problem = plan.Switchover, cmp.Or(plan.Problem, placement.Ungranted(declared, names...))
+	if len(plan.Scales) > 1 && o.Spec.Placement.HasUnits() && world.Level >= v1alpha1.CellsLevel {
+		world.Warning = unconfined(declared.Layout)
 	}
 	world.Freeze = changecontrol.HoldsRollout(lookup, o, r.Now)
 	for name := range plan.Scales {
@@ -76,6 +76,15 @@ func (c *reconciler) observe(r request, releases *releases) (rollout.World, plac
 	}
 	c.checker.plan = plan
 	return world, plan
+}
+
+// unconfined warns of the CronJobs in a release from before level 6. Without one, it returns an empty string.
+func unconfined(layout manifest.Layout) string {
+	if len(layout.Unconfined) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("warning: %s runs in every cluster, also in standby cells. The next release runs it in one cluster of each unit, "+
+		"unless it has the annotation %s: %s", layout.Unconfined[0], manifest.RunIn, manifest.RunEverywhere)
 }
 
 // decodedReport is a record and its report. Both are shared, and never changed.
