@@ -7,6 +7,7 @@ metadata:
 spec:
   placement:
     unitization: users
+  perCell: true # a center has two units, and each gets its own pods
   division:
     standby: 20% # replicas is the total for the estate; a standby cell runs a fifth of its share in addition
   overrides:
@@ -16,7 +17,7 @@ spec:
     - {op: add, path: /spec/template/spec/priorityClassName, value: core}
   rollout:
     steps: # the clusters that no step selects come last
-    - in: {cells: [rz01.hz-a]}
+    - in: {cells: [rz01.hz-a, rz02.hz-a]}
       traffic: [5, 25, 100]
       soak: 10m0s
     - in: {regions: [hangzhou]}
