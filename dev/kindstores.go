@@ -81,9 +81,8 @@ func (s *Site) renderStore(store string, at member) (charts.Member, error) {
 			"image":      s.cfg.Kind.postgresImage(),
 			"parameters": charts.Values{"wal_keep_size": "256MB", "shared_buffers": "32MB"},
 		},
-		"resources": charts.Values{"requests": charts.Values{"cpu": "30m"}}, // all pods must fit on a node with two cores
-		"storage":   charts.Values{"size": "1Gi"},
-		"service":   charts.Values{"externalIPs": []string{at.storeAddress(store)}},
+		"storage": charts.Values{"size": "1Gi"},
+		"service": charts.Values{"externalIPs": []string{at.storeAddress(store)}},
 	})
 }
 
