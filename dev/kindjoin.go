@@ -120,10 +120,8 @@ func (s *Site) join(ctx context.Context, c *client.Client, m member) error {
 	command := []string{"cluster", "join", name, "--center", m.spec.Center, "--export", sampleNamespace, "--deploy"}
 	switch {
 	case !certified("agent/" + name):
-	case installed == "": // the cluster that had joined under this name was deleted
-		if _, err := s.pentad(ctx, "cluster", "leave", name); err != nil {
-			return err
-		}
+	case installed == "": // the cluster that had joined under this name was deleted, and its Stores keep it from leaving
+		command = []string{"cluster", "upgrade", name, "--tokens"}
 	case slices.ContainsFunc(manifest.RelayNames(), func(relay string) bool { return !certified("relay/" + name + "/" + relay) }):
 		command = []string{"cluster", "upgrade", name, "--relay-tokens"}
 	default:
