@@ -18,7 +18,7 @@ import (
 func TestEveryExampleIsApplied(t *testing.T) {
 	t.Parallel()
 	e := newEstate(t, 1)
-	e.raiseTo(v1alpha1.ApplicationsLevel)
+	e.raiseTo(v1alpha1.CellsLevel)
 	s := serve(t, newAuthority(t), e.members[0])
 	s.ready(t)
 	files, err := filepath.Glob(filepath.Join(examples, "*.yaml"))
