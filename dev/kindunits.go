@@ -106,7 +106,8 @@ func (s *Site) deployUnits(ctx context.Context, c *client.Client) error {
 	}
 
 	if err := probe(ctx, s.front.url()+"/.pentad/ready"); err != nil {
-		fmt.Fprintf(s.cfg.Out, "warning: the gateway doesn't answer at %s, so this machine may have no route to the nodes: %v\n", s.front.url(), err)
+		fmt.Fprintf(s.cfg.Out, "warning: the gateway doesn't answer at %s, so this machine may have no route to the nodes: %v\n",
+			s.front.url(), err)
 	}
 	return nil
 }

@@ -84,7 +84,9 @@ func serve(t *testing.T, c *cluster) (address string, authority *ca.Authority) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := New(Config{Cluster: "k1", Listener: listener, TLS: source.Open(), Tokens: c, Signer: c, Programs: c, Log: slog.New(slog.DiscardHandler)})
+	service := New(Config{
+		Cluster: "k1", Listener: listener, TLS: source.Open(), Tokens: c, Signer: c, Programs: c, Log: slog.New(slog.DiscardHandler),
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- service.Run(ctx) }()

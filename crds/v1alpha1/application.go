@@ -38,8 +38,8 @@ type ApplicationSpec struct {
 	// placement selects the clusters. Absent: the application runs nowhere.
 	// +optional
 	Placement *ClusterSelector `json:"placement,omitempty"`
-	// perCell renders each workload once for each cell of a cluster, with the unit in its name, labels and environment. It needs a placement by
-	// units. A workload with the annotation pentad.dev/inject is always rendered that way.
+	// perCell renders each workload once for each cell of a cluster, with the unit in its name, labels and environment. It needs a
+	// placement by units. A workload with the annotation pentad.dev/inject is always rendered that way.
 	// +optional
 	PerCell bool `json:"perCell,omitempty"`
 	// division makes the replicas of each workload a total for the estate. Absent: each cluster runs that many.

@@ -230,9 +230,8 @@ func validateWorkloads(path *field.Path, workloads []ClusterWorkload, center str
 		if len(w.Names) == 0 && len(w.Unitizations) == 0 {
 			errs = append(errs, field.Required(names, "must name at least one cell or member of a store, as cell/a.hz-a, or set unitizations"))
 		}
-		errs = append(errs, validateItems(at.Child("unitizations"), w.Unitizations, MaxWorkloadNames, func(at *field.Path, name string) field.ErrorList {
-			return validateSubdomain(at, name, "users")
-		})...)
+		validName := func(at *field.Path, name string) field.ErrorList { return validateSubdomain(at, name, "users") }
+		errs = append(errs, validateItems(at.Child("unitizations"), w.Unitizations, MaxWorkloadNames, validName)...)
 		if n := len(w.Names); n > MaxWorkloadNames {
 			errs = append(errs, field.TooMany(names, n, MaxWorkloadNames))
 			continue

@@ -81,8 +81,14 @@ var lateFields = map[string][]lateField{
 		{CellsLevel, "spec.perCell", func(o Object) bool { return o.(*Application).Spec.PerCell }},
 	},
 	KindEstate: {
-		{CellsLevel, "spec.workloads.sidecarImage", func(o Object) bool { w := o.(*Estate).Spec.Workloads; return w != nil && w.SidecarImage != "" }},
-		{CellsLevel, "spec.workloads.envoyImage", func(o Object) bool { w := o.(*Estate).Spec.Workloads; return w != nil && w.EnvoyImage != "" }},
+		{CellsLevel, "spec.workloads.sidecarImage", func(o Object) bool {
+			w := o.(*Estate).Spec.Workloads
+			return w != nil && w.SidecarImage != ""
+		}},
+		{CellsLevel, "spec.workloads.envoyImage", func(o Object) bool {
+			w := o.(*Estate).Spec.Workloads
+			return w != nil && w.EnvoyImage != ""
+		}},
 		{5, "spec.members", func(o Object) bool { return o.(*Estate).Spec.Members != nil }},
 		{5, "spec.approvals", func(o Object) bool { return o.(*Estate).Spec.Approvals != nil }},
 		{5, "spec.workloads", func(o Object) bool { return o.(*Estate).Spec.Workloads != nil }},

@@ -107,7 +107,8 @@ func (s *shoppers) checkNoneFailed(what string, from, to time.Time) {
 			continue
 		}
 		if failed++; failed <= 10 {
-			s.t.Errorf("%s: the order of user %d at %s failed after %s: %v", what, o.user, o.sent.Format(time.StampMilli), o.ended.Sub(o.sent), o.err)
+			s.t.Errorf("%s: the order of user %d at %s failed after %s: %v",
+				what, o.user, o.sent.Format(time.StampMilli), o.ended.Sub(o.sent), o.err)
 		}
 	}
 

@@ -18,7 +18,8 @@ func checkStoreInPods(term *terminal) {
 	// The fuse and the keeper hang. The permit lasts 10 s, and the kubelet waits for a minute.
 	const fuse = `keeper=$(cat /data/keeper/keeper.pid); fuse=$(cut -d" " -f4 /proc/$keeper/stat); `
 	term.do(count + " >before")
-	term.do(inPod+`sh -c '`+fuse+`pg_isready; kill -STOP $fuse $keeper; sleep 11; pg_isready || true'`, "... accepting connections", "... no response")
+	term.do(inPod+`sh -c '`+fuse+`pg_isready; kill -STOP $fuse $keeper; sleep 11; pg_isready || true'`,
+		"... accepting connections", "... no response")
 	term.await(restarts, "1")
 	term.do(orderOf7, ordered)
 

@@ -11,9 +11,11 @@ import (
 const (
 	twoUnits = `{apiVersion: pentad.dev/v1alpha1, kind: Unitization, metadata: {name: users}, spec: {shards: 2, guard: true,
   key: {header: x-user, function: Modulo},
-  units: [{name: rz01, shards: [{from: 0, to: 0}], cells: [{center: hz-a}]}, {name: rz02, shards: [{from: 1, to: 1}], cells: [{center: hz-a}]}]}}`
+  units: [{name: rz01, shards: [{from: 0, to: 0}], cells: [{center: hz-a}]},
+    {name: rz02, shards: [{from: 1, to: 1}], cells: [{center: hz-a}]}]}}`
 	cellResources = `resources: [{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}},
-  {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, annotations: {pentad.dev/run: active}}, spec: {template: {spec: {containers: []}}}}]`
+  {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, annotations: {pentad.dev/run: active}},
+    spec: {template: {spec: {containers: []}}}}]`
 )
 
 func TestApplicationsThatDoNotFitTheirCellsAreRefused(t *testing.T) {

@@ -20,10 +20,12 @@ func (p *pass) running() *release {
 
 // placedID returns the ID of a namespaced object in the inventory.
 func placedID(object *unstructured.Unstructured) string {
-	return object.GroupVersionKind().GroupKind().String() + "/" + cmp.Or(object.GetNamespace(), metav1.NamespaceDefault) + "/" + object.GetName()
+	namespace := cmp.Or(object.GetNamespace(), metav1.NamespaceDefault)
+	return object.GroupVersionKind().GroupKind().String() + "/" + namespace + "/" + object.GetName()
 }
 
-// tried returns the objects to plan. A dry run includes those that come with the turn, because a refusal would then hold up the scaling of a move.
+// tried returns the objects to plan. A dry run includes those that come with the turn, because a refusal
+// would then hold up the scaling of a move.
 func (r *release) tried(as role) []*unstructured.Unstructured {
 	objects := slices.Clip(r.objects)
 	for _, off := range r.offTurn {

@@ -20,7 +20,8 @@ import (
 const Schema = `CREATE TABLE IF NOT EXISTS orders (id bigserial PRIMARY KEY, customer bigint NOT NULL, invoice bigint);
 CREATE INDEX IF NOT EXISTS by_customer ON orders (customer, id);
 CREATE TABLE IF NOT EXISTS runs (
-  id bigserial PRIMARY KEY, place text NOT NULL, began timestamptz NOT NULL, ended timestamptz NOT NULL, done boolean NOT NULL DEFAULT false);`
+  id bigserial PRIMARY KEY, place text NOT NULL, began timestamptz NOT NULL, ended timestamptz NOT NULL,
+  done boolean NOT NULL DEFAULT false);`
 
 const (
 	// maxRows limits each list. It has the newest rows.

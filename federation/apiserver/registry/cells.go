@@ -18,7 +18,8 @@ func unfitForCells(lookup v1alpha1.Lookup, app, was *v1alpha1.Application, conte
 	annotations := fmt.Sprintf("the annotations %s, %s and %s", manifest.Inject, manifest.PerCell, manifest.RunIn)
 	switch level, where := v1alpha1.EstateLevel(lookup), app.Spec.Placement; {
 	case content.Cells == nil && content.Annotated():
-		return field.ErrorList{field.Forbidden(resourcesPath, fmt.Sprintf("%s need level %d, and the estate has level %d: finish the upgrade first",
+		return field.ErrorList{field.Forbidden(resourcesPath, fmt.Sprintf(
+			"%s need level %d, and the estate has level %d: finish the upgrade first",
 			annotations, v1alpha1.CellsLevel, level))}
 	case content.Cells != nil && where != nil && !where.HasUnits():
 		return field.ErrorList{field.Required(specPath.Child("placement"), annotations+" need cells: set unitization, units or cells")}
@@ -55,7 +56,9 @@ func unfitForCells(lookup v1alpha1.Lookup, app, was *v1alpha1.Application, conte
 
 // renamedClaims refuses a change after which a workload would start on empty volumes, because it gains or loses the name of its unit.
 // It compares with what the clusters run, so that a spec which never reached them can be corrected.
-func renamedClaims(lookup v1alpha1.Lookup, was *v1alpha1.Application, objects []*unstructured.Unstructured, layout manifest.Layout) field.ErrorList {
+func renamedClaims(
+	lookup v1alpha1.Lookup, was *v1alpha1.Application, objects []*unstructured.Unstructured, layout manifest.Layout,
+) field.ErrorList {
 	if !slices.ContainsFunc(objects, manifest.OwnsClaims) {
 		return nil
 	}
@@ -95,7 +98,9 @@ func runningContents(lookup v1alpha1.Lookup, app *v1alpha1.Application) (all []m
 }
 
 // sharedOverrides refuses an override for some cells of a cluster that would change an object of all its cells.
-func sharedOverrides(spec *v1alpha1.ApplicationSpec, v v1alpha1.Variant, objects []*unstructured.Unstructured, layout manifest.Layout) field.ErrorList {
+func sharedOverrides(
+	spec *v1alpha1.ApplicationSpec, v v1alpha1.Variant, objects []*unstructured.Unstructured, layout manifest.Layout,
+) field.ErrorList {
 	for _, index := range v.Overrides {
 		other := slices.IndexFunc(v.Site.Cells, func(c v1alpha1.SiteCell) bool { return !slices.Contains(c.Overrides, index) })
 		if other < 0 {
@@ -125,7 +130,8 @@ func partialStep(lookup v1alpha1.Lookup, spec *v1alpha1.ApplicationSpec, site *v
 	for _, c := range site.Cells {
 		if !placement.SelectsCell(lookup, spec.Rollout.Steps[i].In, c.Unit, site.Cluster) && !declaredStandby(lookup, site, c) {
 			return field.ErrorList{field.Forbidden(specPath.Child("rollout", "steps").Index(i).Child("in"), fmt.Sprintf(
-				"this step would also release to cell %s, because cluster %s runs one release at a time: add that cell to the step, or select by center",
+				"this step would also release to cell %s, because cluster %s runs one release at a time: "+
+					"add that cell to the step, or select by center",
 				site.Cell(c.Unit), site.Cluster))}
 		}
 	}

@@ -43,7 +43,8 @@ func TestAWorkloadWithClaimsKeepsItsName(t *testing.T) {
 		release.Name = "db-1"
 		was := &v1alpha1.Application{}
 		was.Name = "db"
-		was.Status.Clusters = []v1alpha1.Assignment{{Run: &v1alpha1.Variant{ReleaseRef: v1alpha1.ReleaseRef{Number: 1, Digest: running.Digest()}}}}
+		first := v1alpha1.ReleaseRef{Number: 1, Digest: running.Digest()}
+		was.Status.Clusters = []v1alpha1.Assignment{{Run: &v1alpha1.Variant{ReleaseRef: first}}}
 
 		objects, err := next.Render(v1alpha1.Variant{})
 		if err != nil {

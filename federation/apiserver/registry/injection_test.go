@@ -18,7 +18,10 @@ func TestInjectionIsComparedWithWhatTheClusterRuns(t *testing.T) {
 			"spec": {"template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "web"}]}}}}`, inject)
 		service := []byte(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"},
 			"spec": {"selector": {"app": "web"}, "ports": [{"port": 8080}]}}`)
-		return manifest.Content{Resources: []runtime.RawExtension{{Raw: deployment}, {Raw: service}}, Cells: &manifest.Cells{SidecarImage: "pentad"}}
+		return manifest.Content{
+			Resources: []runtime.RawExtension{{Raw: deployment}, {Raw: service}},
+			Cells:     &manifest.Cells{SidecarImage: "pentad"},
+		}
 	}
 
 	running := content(false)
@@ -35,7 +38,8 @@ func TestInjectionIsComparedWithWhatTheClusterRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := checkInjection(oneRelease{release: release}, was, "old", next); !strings.Contains(fmt.Sprint(err), "would lose the running pods") {
+	lookup := oneRelease{release: release}
+	if err := checkInjection(lookup, was, "old", next); !strings.Contains(fmt.Sprint(err), "would lose the running pods") {
 		t.Errorf("in a cluster with pods: got %v", err)
 	}
 	if err := checkInjection(oneRelease{release: release}, was, "new", next); err != nil {

@@ -95,7 +95,8 @@ func (c Content) checkAnnotations(object *unstructured.Unstructured) error {
 		for _, value := range annotationValues(object, key) {
 			switch text, _ := value.(string); {
 			case !slices.Contains(allowed, text):
-				return fmt.Errorf(`the annotation %s is %.64q, but must be one of "%s", in quotes`, key, fmt.Sprint(value), strings.Join(allowed, `", "`))
+				return fmt.Errorf(`the annotation %s is %.64q, but must be one of "%s", in quotes`,
+					key, fmt.Sprint(value), strings.Join(allowed, `", "`))
 			case text != Annotation(object, key):
 				return fmt.Errorf("the annotation %s differs between the object and its pod template; remove one of them", key)
 			case len(PodTemplates(object)) == 0 && (key != PerCell || kindOf(object) != kindClaim):

@@ -124,7 +124,8 @@ func (c Content) atSite(objects []*unstructured.Unstructured, site *v1alpha1.Sit
 
 			text, _ := json.Marshal(object.Object) // it was decoded from JSON
 			if size += len(text); size > MaxBytes {
-				return nil, fmt.Errorf("the copies for the cells of cluster %s have more than %d MiB; split the Application", site.Cluster, MaxBytes>>20)
+				return nil, fmt.Errorf("the copies for the cells of cluster %s have more than %d MiB; split the Application",
+					site.Cluster, MaxBytes>>20)
 			}
 		}
 	}
@@ -221,7 +222,8 @@ func checkClaims(objects []*unstructured.Unstructured, copied map[string]bool, s
 			for _, claim := range mapsAt(pod, "volumes", "persistentVolumeClaim") {
 				switch id, own := idBeside(object, kindClaim, claim["claimName"]), copied[placedID(object)]; {
 				case copied[id] && !own:
-					return fmt.Errorf(`%s uses %s, which each cell has for itself; give the workload the annotation %s: "true" too`, ID(object), id, PerCell)
+					return fmt.Errorf(`%s uses %s, which each cell has for itself; give the workload the annotation %s: "true" too`,
+						ID(object), id, PerCell)
 				case own && !copied[id] && exclusive[id] && len(site.Cells) > 1:
 					return fmt.Errorf(`the %d cells of cluster %s would share %s through %s; give the claim the annotation %s: "true"`,
 						len(site.Cells), site.Cluster, id, ID(object), PerCell)

@@ -14,12 +14,15 @@ import (
 )
 
 const (
-	webYAML = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, annotations: {A: a}}, spec: {replicas: 1, selector: {matchLabels: {app: web}},
-  template: {metadata: {labels: {app: web}, annotations: {B: b}}, spec: {containers: [{name: web, env: [{name: DB, value: $(PENTAD_UNIT)}]}]}}}}`
+	webYAML = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, annotations: {A: a}},
+  spec: {replicas: 1, selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}, annotations: {B: b}},
+    spec: {containers: [{name: web, env: [{name: DB, value: $(PENTAD_UNIT)}]}]}}}}`
 	cronYAML = `{apiVersion: batch/v1, kind: CronJob, metadata: {name: sweep, annotations: {A: a}},
   spec: {jobTemplate: {spec: {template: {metadata: null, spec: {containers: [{name: sweep}]}}}}}}`
 	serviceYAML = `{apiVersion: v1, kind: Service, metadata: {name: web, annotations: {A: a}}, spec: {selector: {app: web}}}`
-	claimYAML   = `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, annotations: {A: a}}, spec: {accessModes: [ReadWriteOnce]}}`
+	claimYAML   = `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, annotations: {A: a}},
+  spec: {accessModes: [ReadWriteOnce]}}`
 )
 
 func annotate(document, annotation string) string {
@@ -74,7 +77,8 @@ func TestEachCellGetsItsOwnWorkloadsAndAutoscalers(t *testing.T) {
 	site := twoCells(true)
 	site.Cells[1].Overrides = []int32{0}
 
-	got, objects := outline(t, c, v1alpha1.Variant{Site: site, Scales: []v1alpha1.Scale{{Workload: "Deployment.apps/default/web-a", Replicas: 3}}})
+	scales := []v1alpha1.Scale{{Workload: "Deployment.apps/default/web-a", Replicas: 3}}
+	got, objects := outline(t, c, v1alpha1.Variant{Site: site, Scales: scales})
 	if want := "web web-a*3 web-b*7 data-a data-b keda-a keda-b cache*1"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}

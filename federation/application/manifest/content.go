@@ -71,8 +71,8 @@ func Of(app *v1alpha1.Application, lookup v1alpha1.Lookup) Content {
 	return c
 }
 
-// New returns the content of a spec without Cells, and shares memory with it. It keeps only the kinds in use, so that a change of another kind makes
-// no release.
+// New returns the content of a spec without Cells, and shares memory with it. It keeps only the kinds in use,
+// so that a change of another kind makes no release.
 func New(spec *v1alpha1.ApplicationSpec, kinds []v1alpha1.WorkloadKind) Content {
 	c := Content{Resources: spec.Resources, Overrides: spec.Overrides}
 	if len(kinds) == 0 {

@@ -27,7 +27,8 @@ const (
 // A scale sets the workload's replicas, and the minimum and maximum of its autoscaler. With no replicas, the autoscaler is left out.
 // A scale for a workload that the content doesn't have is ignored.
 //
-// With Content.Cells and a site, some workloads are replaced by a copy for each cell, and those whose turn it isn't are stopped or left out.
+// With Content.Cells and a site, some workloads are replaced by a copy for each cell,
+// and those whose turn it isn't are stopped or left out.
 func (c Content) Render(v v1alpha1.Variant) ([]*unstructured.Unstructured, error) {
 	objects, err := c.patched(v.Overrides)
 	if err != nil {

@@ -30,7 +30,8 @@ func (c Content) checkSingle(object *unstructured.Unstructured) error {
 		several = replicas > 1
 	}
 	if several {
-		return fmt.Errorf("%s is single, but the workload has several pods; give it one replica, choose active, or add the annotation %s", RunIn, Inject)
+		return fmt.Errorf("%s is single, but the workload has several pods; give it one replica, choose active, or add the annotation %s",
+			RunIn, Inject)
 	}
 	return nil
 }
@@ -54,7 +55,9 @@ func checkAutoscalers(objects []*unstructured.Unstructured) error {
 
 // takeTurns returns the objects that exist at a site, and a scale of 0 for each workload that must not run there now.
 // A CronJob is left out, and not suspended: Kubernetes starts the last missed run as soon as a suspension ends.
-func (c Content) takeTurns(objects []*unstructured.Unstructured, site *v1alpha1.Site) (kept []*unstructured.Unstructured, stopped []v1alpha1.Scale) {
+func (c Content) takeTurns(
+	objects []*unstructured.Unstructured, site *v1alpha1.Site,
+) (kept []*unstructured.Unstructured, stopped []v1alpha1.Scale) {
 	for _, object := range objects {
 		run := orderedRun(object)
 		if run == RunSingle {
@@ -74,7 +77,8 @@ func (c Content) takeTurns(objects []*unstructured.Unstructured, site *v1alpha1.
 	return kept, stopped
 }
 
-// hasTurn reports whether a unit's workload runs at a site. A workload that all cells share has no unit, and runs if any of them has the turn.
+// hasTurn reports whether a unit's workload runs at a site. A workload that all cells share has no unit,
+// and runs if any of them has the turn.
 func hasTurn(run Run, unit string, site *v1alpha1.Site) bool {
 	return run == RunEverywhere || slices.ContainsFunc(site.Cells, func(cell v1alpha1.SiteCell) bool {
 		return (unit == "" || unit == cell.Unit) && (cell.Chosen || run == RunActive && cell.Active)

@@ -30,7 +30,8 @@ func Ungranted(in Input, clusters ...string) string {
 				})
 				if !granted {
 					return fmt.Sprintf("injected pods get no certificate for cell %s: an admin must add {namespace: %s, serviceAccount: %s, "+
-						"unitizations: [%s]} to spec.workloads of Cluster %s", site.Cell(cell.Unit), account.Namespace, account.Name, cell.Unitization, cluster.Name)
+						"unitizations: [%s]} to spec.workloads of Cluster %s",
+						site.Cell(cell.Unit), account.Namespace, account.Name, cell.Unitization, cluster.Name)
 				}
 			}
 		}

@@ -11,8 +11,8 @@ import (
 // leasedPatience is how long the chosen cluster may be silent before another one gets workloads that leases keep from overlapping.
 const leasedPatience = 30 * time.Second
 
-// Sites returns the Site of each cluster that is placed or has one in its Assignment, without overrides. Of in.Layout, only Unleased counts;
-// it must cover all releases that the clusters may run, because they share one choice.
+// Sites returns the Site of each cluster that is placed or has one in its Assignment, without overrides. Of in.Layout,
+// only Unleased counts; it must cover all releases that the clusters may run, because they share one choice.
 func Sites(in Input) map[string]*v1alpha1.Site {
 	d := newDivision(in)
 	sites := d.placedSites()

@@ -56,7 +56,8 @@ func TestEachCellOfAClusterGetsItsOwnShare(t *testing.T) {
 func TestAMoveScalesAndNeedsOnlyTheCellThatGains(t *testing.T) {
 	m := newWorld(t, "ab").run(40, standby("0"))
 	u := m.units("a/b", "b/a")
-	s := &v1alpha1.Switchover{ObjectMeta: named("out"), Status: v1alpha1.SwitchoverStatus{Phase: v1alpha1.PhaseApproved, Plan: moveTo(u, "u0.b")}}
+	s := &v1alpha1.Switchover{ObjectMeta: named("out")}
+	s.Status = v1alpha1.SwitchoverStatus{Phase: v1alpha1.PhaseApproved, Plan: moveTo(u, "u0.b")}
 	m.objects = append(m.objects, s)
 	in := m.input()
 	in.Layout = manifest.Layout{Cells: true, PerCell: []string{orders}}

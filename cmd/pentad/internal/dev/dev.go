@@ -71,7 +71,8 @@ other for a join token.`,
 	cmd.Flags().BoolVar(&withKind, "kind", false, "run a kind cluster in each of three regions")
 	cmd.Flags().StringVar(&kind.Prefix, "kind-prefix", "pentad", "the `prefix` of the kind clusters' names")
 	cmd.Flags().StringVar(&kind.NodeImage, "node-image", "", "the `name` of the image of new kind nodes (default: kind's own)")
-	cmd.Flags().StringVar(&kind.PostgresImage, "postgres-image", "", "the `name` of PostgreSQL's image (default: "+dev.DefaultPostgresImage+")")
+	cmd.Flags().StringVar(&kind.PostgresImage, "postgres-image", "",
+		"the `name` of PostgreSQL's image (default: "+dev.DefaultPostgresImage+")")
 	cmd.Flags().StringVar(&kind.EnvoyImage, "envoy-image", "", "the `name` of Envoy's image (default: "+dev.DefaultEnvoyImage+")")
 	cmd.Flags().StringVar(&kind.Archive, "load-archive", "", "a `file` with further images for the kind clusters, which then need no registry")
 	cmd.Flags().StringVar(&config.ImageArchive, "image-archive", "", "the `file` with Pentad's image (default: an image of this program, which must be static)")

@@ -97,7 +97,8 @@ func TestAPodGetsOnlyTheCellsOfAllowedUnitizationsInItsCluster(t *testing.T) {
 		{"shop", "orders", "cell/", "no Unitization has that cell in cluster k1"},
 		{"shop", "orders", "store/a.s1", "must give it that name"},
 		{"shop", "orders", "a.s1", "must give it that name"},
-		{"shop", "orders", "cell/m.s1", "add {namespace: shop, serviceAccount: orders, unitizations: [merchants]} to spec.workloads of Cluster k1"},
+		{"shop", "orders", "cell/m.s1",
+			"add {namespace: shop, serviceAccount: orders, unitizations: [merchants]} to spec.workloads of Cluster k1"},
 		{"shop", "carts", "cell/a.s1", "add {namespace: shop, serviceAccount: carts, unitizations: [users]}"},
 		{"other", "orders", "cell/a.s1", "add {namespace: other, serviceAccount: orders, unitizations: [users]}"},
 	} {
