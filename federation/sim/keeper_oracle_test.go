@@ -100,7 +100,8 @@ func (m *machine) noteReturn() {
 	}
 }
 
-func (m *machine) healthy() bool { return time.Since(m.troubled) > findingsLast }
+// healthy also reads failed, because a failover can follow a fault before the next call of suspect.
+func (m *machine) healthy() bool { return !m.failed && time.Since(m.troubled) > findingsLast }
 
 func (s *store) acknowledge(h history) {
 	s.oracle.counts[acknowledgedWrites]++

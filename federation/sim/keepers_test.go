@@ -210,6 +210,21 @@ func TestAMemberThatMissedADisasterWithALossTakesOverLater(t *testing.T) {
 	}
 }
 
+func TestASecondCrashWithinAMinuteFailsOverAtOnce(t *testing.T) {
+	suite.Long(t)
+	o := simulate(t, schedule{Seed: firstSeed(t), Shape: trio, Length: 150 * time.Second, Faults: []fault{
+		{Kind: serverCrashes, On: thePrimary, At: keepersBegin + 815*time.Millisecond, For: time.Second},
+		{Kind: serverCrashes, On: thePrimary, At: keepersBegin + 39562*time.Millisecond, For: time.Second},
+	}}, plant{})
+	if len(o.violations) > 0 {
+		t.Fatalf("%v\nkept in %s", o.violations, keep(t, o))
+	}
+
+	if got := o.counts[failovers]; got != 1 {
+		t.Errorf("got %d failovers, want 1", got)
+	}
+}
+
 func TestAStoreOutlivesItsServersAndThenItsPrimary(t *testing.T) {
 	for _, in := range shapes {
 		t.Run(string(in), func(t *testing.T) {
